@@ -18,7 +18,7 @@ inline constexpr std::string_view kPatternOfOtherSlot =
 inline constexpr std::string_view kKeyIsCatchingUp =
     "TRYAGAIN This node's copy of a key that a pattern of SORT names is still catching up";
 inline constexpr std::string_view kUndeclaredKeyIsCatchingUp =
-    "TRYAGAIN The script uses a key that it doesn't declare, and this node's copy is still catching up";
+    "TRYAGAIN The command may use keys that it doesn't declare, and this node is still catching up";
 inline constexpr std::string_view kKeyWithoutCopy =
     "ERR The command uses a key that it doesn't declare, and this node keeps no copy of that key";
 inline constexpr std::string_view kWalkReadFailed = "ERR reading keys from disk failed: ";

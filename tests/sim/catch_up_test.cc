@@ -87,6 +87,20 @@ TEST_P(UndeclaredKeys, OnlyAScriptThatUsesOneWaitsForASlowComparison) {
     EXPECT_EQ(*undeclared, "$4\r\n1one\r\n");
 }
 
+TEST_P(UndeclaredKeys, ACommandThatCannotBeTakenBackWaitsForTheComparison) {
+    fail_over("one");
+    cluster_.net.set_clog(owners_[1], owners_[2], 100 * kMs);
+    ASSERT_EQ(call(owners_[1], "CONFIG SET cluster-request-timeout 400"), "+OK\r\n");
+    const Reply in_script = send(owners_[1], 1,
+                                 "EVAL \"local n = redis.call('incr', KEYS[1]) redis.call('info') "
+                                 "return n .. tostring(redis.call('get', '" +
+                                     lock() + "'))\" 1 tag");
+    const Reply in_multi = send(owners_[1], 2, "MULTI\r\nINFO cpu\r\n" + script() + "\r\nEXEC");
+    cluster_.run_for(9 * kS);
+    EXPECT_EQ(*in_script, "$4\r\n1one\r\n");
+    EXPECT_THAT(*in_multi, testing::EndsWith("$3\r\none\r\n"));
+}
+
 INSTANTIATE_TEST_SUITE_P(OneCoordinator, UndeclaredKeys, testing::Bool());
 
 }  // namespace

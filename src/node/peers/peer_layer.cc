@@ -1,5 +1,6 @@
 #include "node/peers/peer_layer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "control/control_plane.h"
@@ -46,6 +47,13 @@ std::weak_ptr<void> PeerLayer::mark_work() {
     executors.keep_until_done(mark);
     runner.keep_until_done(mark);
     return mark;
+}
+
+int64_t PeerLayer::wait_within_deadline_ms(const ClientCore& client, int64_t wait_ms) const {
+    constexpr int64_t kRefusalLeadMs = 200;
+    const int64_t deadline_ms = client.cluster.request.deadline_ms;
+    if (deadline_ms == 0) return wait_ms;
+    return std::clamp<int64_t>(deadline_ms - local.wall_ms() - kRefusalLeadMs, 1, wait_ms);
 }
 
 }  // namespace torc

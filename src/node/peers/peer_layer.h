@@ -46,6 +46,9 @@ struct PeerLayer {
         return __builtin_expect(deadline_ms < local.latest_wall_ms(), 0) &&
                latest_start_ms(source, deadline_ms) < local.latest_wall_ms();
     }
+    /// Shortens the wait of a forwarded command, so that a refusal reaches its sender before that reports
+    /// INDOUBT.
+    int64_t wait_within_deadline_ms(const ClientCore& client, int64_t wait_ms) const;
 
     ClusterCore& cluster;
     PausedClients& paused;

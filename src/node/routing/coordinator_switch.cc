@@ -11,8 +11,6 @@ namespace torc {
 namespace {
 
 constexpr int64_t kSwitchTimeouts = 5;
-/// A refusal must reach the forwarding node before it gives up, or its client gets INDOUBT.
-constexpr int64_t kRefusalLeadMs = 200;
 
 }  // namespace
 
@@ -75,10 +73,8 @@ Routed CoordinatorSwitch::wait_for_handover(const RouteInput& in) {
 
 /// Returns false if the command has waited long enough.
 bool CoordinatorSwitch::pause(ClientCore& client) {
-    int64_t timeout_ms = kSwitchTimeouts * peers_.clock.request_timeout_ms();
-    if (const int64_t deadline_ms = client.cluster.request.deadline_ms; deadline_ms != 0)
-        timeout_ms =
-            std::clamp<int64_t>(deadline_ms - peers_.local.wall_ms() - kRefusalLeadMs, 1, timeout_ms);
+    const int64_t timeout_ms =
+        peers_.wait_within_deadline_ms(client, kSwitchTimeouts * peers_.clock.request_timeout_ms());
     const auto is_over = [this] { return has_one_coordinator() || !is_coming(); };
     return peers_.paused.pause(client, PauseReason::coordinator, is_over, timeout_ms);
 }

@@ -14,6 +14,7 @@
 #include "node/leaderless/quorum/write_op.h"
 #include "node/leaderless/repair/catch_up.h"
 #include "node/local/clients/key_waits.h"
+#include "node/local/dispatch/script_retry.h"
 
 namespace torc {
 namespace {
@@ -222,8 +223,11 @@ Routed KeyRouter::wait_for_catch_up(const RouteInput& in, ShardId shard) {
     if (__builtin_expect(!rules_.may_touch_any_key(in), 1)) return Routed::here;
     const bool write = rules_.is_write(in);
     const bool may_be_stale = peers_.levels.level(in.client, write) == Consistency::one;
-    if ((write || !may_be_stale) && catch_up_.holds(in.client, shard)) return Routed::wait;
     ClusterClient& state = in.client.cluster;
+    // A transaction that can't be taken back must not begin on a stale copy.
+    if (!may_be_stale && holds_for_any(in.client, in.spec(), is_irreversible))
+        state.command.needs_catch_up = true;
+    if ((write || !may_be_stale) && catch_up_.holds(in.client, shard)) return Routed::wait;
     if (may_be_stale) state.attempt.is_behind = false;
     return state.attempt.is_behind && state.command.needs_catch_up ? in.refuse(kUndeclaredKeyIsCatchingUp)
                                                                    : Routed::here;

@@ -46,7 +46,8 @@ bool CatchUp::pause(ClientCore& client, const std::shared_ptr<Pass>& pass) {
         state.attempt.is_behind = !pass->lacking.empty();
         return true;
     };
-    return peers_.paused.pause(client, PauseReason::catch_up, is_over, kMaxWaitMs);
+    return peers_.paused.pause(client, PauseReason::catch_up, is_over,
+                               peers_.wait_within_deadline_ms(client, kMaxWaitMs));
 }
 
 std::shared_ptr<CatchUp::Pass> CatchUp::begin(const ShardSet& shards) {

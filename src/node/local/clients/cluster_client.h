@@ -135,7 +135,7 @@ struct ClusterClient {
     /// What lasts over all attempts, until the command has run.
     struct Command {
         bool needs_all_slots = false;  // its script was taken back, for a key of another slot
-        bool needs_catch_up = false;   // its script was taken back, for a key that may be stale
+        bool needs_catch_up = false;   // it must not run while undeclared keys may be stale
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read
         bool merges_unlogged = false;  // a read that no other node can serve (NodeCore::may_merge_unlogged)
         std::unique_ptr<OtherShards> other_shards;

@@ -38,9 +38,10 @@ bool hold_message(WorkerCore& worker, ClientCore& client, const CommandSpec& spe
 
 /// Returns false if the command can't be taken back.
 bool note_keys(WorkerCore& worker, const ClientState& client, const CommandSpec& spec, Args args) {
-    if (!has_effects(spec)) return !spec.keys.empty() || (spec.flags & kFast) != 0;  // not CONFIG SET
+    if (is_irreversible(spec)) return false;
+    if (!has_effects(spec)) return true;
     std::vector<KeyPosition> keys;
-    if (spec.keys.empty() || !find_keys(spec, args, keys)) return false;
+    if (!find_keys(spec, args, keys)) return false;
     for (const DbId db : databases_of(worker, client, spec, args)) {
         for (const KeyPosition& key : keys) {
             const CellName name(db, args[static_cast<size_t>(key.index)]);
@@ -60,6 +61,11 @@ void watch_again(NodeCore& node, const std::shared_ptr<WatchState>& watch) {
 }
 
 }  // namespace
+
+bool is_irreversible(const CommandSpec& spec) {
+    if (!spec.keys.empty() || runs_lua(spec) || (spec.flags & kPublishes) != 0) return false;
+    return has_effects(spec) || (spec.flags & kFast) == 0;
+}
 
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
     if (holds_for_any(client, spec, runs_lua) &&

@@ -17,6 +17,8 @@ struct WorkerCore;
 /// Thrown when such a script has ended, outside of Lua. Only the dispatcher catches it.
 struct ScriptRunsAgain {};
 
+/// True for commands that can't be taken back, such as FLUSHALL and CONFIG SET.
+bool is_irreversible(const CommandSpec& spec);
 /// Starts recording the command's changes, if it may have to be taken back.
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
 /// Records the keys that a command of the script or transaction is about to change. A command with effects

@@ -119,9 +119,11 @@ std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
 }
 
 std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
-    if (client_.cluster.attempt.is_behind && uses_undeclared_keys(spec, words)) {
+    if (client_.cluster.attempt.is_behind && (is_irreversible(spec) || uses_undeclared_keys(spec, words))) {
         runs_again_ = can_take_back_script(client_.worker);
-        return std::string(kUndeclaredKeyIsCatchingUp);
+        // Only a script that has changed too much to be taken back gets this error, and it must not be
+        // resent.
+        return "ERR This node is catching up, so the script can use only the keys that it declares";
     }
     const RingTable& ring = *client_.worker.coordinator->topology().ring;
     if (spans_keyspace(spec)) {
@@ -154,7 +156,7 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
 }
 
 bool ScriptRun::uses_undeclared_keys(const CommandSpec& spec, Args words) const {
-    if (walks_keys(spec) || patterns_leave_slot(spec, words)) return true;
+    if (walks_keys(spec) || spec.key_pattern != nullptr) return true;
     std::vector<KeyPosition> positions;
     if (!find_keys(spec, words, positions)) return false;
     for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
