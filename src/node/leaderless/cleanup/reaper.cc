@@ -11,6 +11,7 @@
 #include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cluster_state/replica_disks.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 
@@ -65,6 +66,9 @@ class Reaper::ReapOp final : public BusOp {
         const auto at = std::ranges::find(waiting_, from);
         if (at == waiting_.end()) return false;
         waiting_.erase(at);
+        // A node whose log fails may have the tombstones only in memory.
+        const ReplicaDisks disks(reaper_.peers_.plans.topology(), reaper_.cluster_);
+        if (disks.state_of(from) == DiskState::unwritable || reaper_.peers_.local.log_is_failing()) return true;
         std::vector<uint64_t> same, nothing(keys_.size(), 0);
         for (const Key& key : keys_) same.push_back(key.digest);
         const bool owner = reaper_.peers_.plans.topology().ring->rank(from, shard_) <

@@ -67,6 +67,27 @@ TEST_F(Reaping, ALockThatIsTakenAgainSoonIsntReadFromTheDisk) {
     EXPECT_LE(disk->read_operations(), reads + 2);
 }
 
+TEST_F(Reaping, AMemberWhoseLogFailsConfirmsNothing) {
+    start_cluster({kB, kC}, {"--tombstone-horizon", "16"});
+    link(kB, false);
+    const std::string key = key_with_owners({self});
+    std::string cell;
+    write_delete(cell, cell_of("v", 99, stamp_now()), {99, stamp_now(1)});
+    feed(*link_of(kB, false), frame_of(MergeMessage{9, MergeReason::write, change_of(key, cell)}));
+    const uint64_t digest = combined_digest(std::vector{cell_digest(cell)});
+    for (const DiskState state : {DiskState::unwritable, DiskState::healthy}) {
+        peer(kC).disk = state;
+        publish();
+        for (int i = 0; i < 250; ++i) {
+            pass_ms(100);
+            for (const NodeId id : {kB, kC})
+                for (const Sent& sent : sent_to(id, BusKind::read))
+                    answer(id, ReadReply{decode_read(sent.body)->op, BusStatus::done, digest, {}});
+        }
+        EXPECT_EQ(tombstones(key), state == DiskState::healthy ? 0 : 1);
+    }
+}
+
 // One of them is unknown to C: the others go all the same.
 TEST_F(Reaping, WhatSomebodyLacksKeepsFewOthers) {
     start_cluster({kB, kC}, {"--tombstone-horizon", "60"});
