@@ -264,7 +264,8 @@ bool KeyRouter::can_write(const RouteInput& in, const ShardPlan& replicas, Consi
 
 Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, Consistency level, bool write) {
     const ShardPlan& replicas = peers_.plans.plan(shard, copies_of_keys(in));
-    if (replicas.owners == 1 && replicas.self_owns()) return Routed::here;
+    const bool may_have_moved = !peers_.cluster.placement.is_plain() && !peers_.cluster.settled(shard);
+    if (replicas.owners == 1 && replicas.self_owns() && !may_have_moved) return Routed::here;
     JoinTerms terms;
     // A write must find every earlier write that a majority has acknowledged.
     terms.level = write ? Consistency::quorum : level;

@@ -1,6 +1,7 @@
 #include "node/leaderless/quorum/join_op.h"
 
 #include <algorithm>
+#include <boost/range/join.hpp>
 
 #include "base/check.h"
 #include "cluster/wire/slots.h"
@@ -66,7 +67,35 @@ bool JoinOp::start() {
         const Replica& replica = plan_->replicas[i];
         if (!replica.self && replica.usable) answers_.push_back({replica.id, i, false, false, {}});
     }
-    if (answers_.empty()) return finish(met());
+    return !ask_former_replicas() && ask_replicas();
+}
+
+/// Keys with a reduced replication factor change their replicas when a switch of coordinators reorders the
+/// owners. The other owners are asked first, because they drop a key once its new replicas have it. Returns
+/// false if none was asked.
+bool JoinOp::ask_former_replicas() {
+    if (peers_.cluster.placement.is_plain() || std::ranges::all_of(plan_->replicas, &Replica::settled)) return false;
+    const ReadMessage message{number, true, {keys_.begin(), keys_.end()}};
+    for (const Replica& other : peers_.plans.plan(shard_).replicas)
+        if (other.owner && other.alive && !other.self && answer_of(other.id) == nullptr &&
+            peers_.links.send(other.id, message))
+            former_.push_back({other.id, 0, true, false, {}});
+    return !former_.empty();
+}
+
+bool JoinOp::on_former_reply(NodeId from, std::string_view changes) {
+    for (Answer& answer : former_)
+        if (answer.node == from && std::exchange(answer.waiting, false)) answer.changes = changes;
+    return std::ranges::none_of(former_, &Answer::waiting) && ask_replicas();
+}
+
+bool JoinOp::ask_replicas() {
+    phase_ = Phase::reading;
+    if (answers_.empty()) {
+        if (former_.empty() || terms_.own_damaged) return finish(met());
+        merge();
+        return false;
+    }
     ClusterCounters::add(peers_.cluster.counters.quorum_joins);
     ask(!terms_.all_alive && healthy_replicas_suffice());
     return false;
@@ -92,6 +121,8 @@ void JoinOp::ask(bool only_healthy) {
 }
 
 bool JoinOp::on_tick(int64_t) {
+    const int64_t waited_ms = (peers_.clock.now_ns() - born_ns_) / 1'000'000;
+    if (phase_ == Phase::collecting) return waited_ms >= peers_.clock.request_timeout_ms() / 4 && ask_replicas();
     if (phase_ == Phase::reading) ask();
     if (phase_ == Phase::reading && terms_.all_alive && peers_.clock.now_ns() - born_ns_ >= kAllAliveNs) {
         terms_.all_alive = false;
@@ -128,10 +159,11 @@ bool JoinOp::enough() const {
     const bool awaited = terms_.all_alive && std::ranges::any_of(answers_, [this](const Answer& answer) {
                              return answer.waiting && plan_->replicas[answer.place].alive;
                          });
-    return met() && (quorum_.answers() > 1 || terms_.own_damaged) && !awaited;
+    return met() && (quorum_.answers() > 1 || plan_->owners == 1 || terms_.own_damaged) && !awaited;
 }
 
 bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
+    if (phase_ == Phase::collecting) return on_former_reply(from, reply.status == BusStatus::done ? reply.changes : "");
     Answer* answer = answer_of(from);
     if (answer == nullptr || !answer->waiting || phase_ != Phase::reading) return false;
     answer->waiting = false;
@@ -153,7 +185,7 @@ void JoinOp::merge() {
     phase_ = Phase::merging;
     has_fetched_ = fetch_failed_ = false;
     std::vector<std::string> words = {terms_.own_damaged ? "heal" : "join"};
-    for (const Answer& answer : answers_) {
+    for (const Answer& answer : boost::join(answers_, former_)) {
         std::string_view rest = answer.changes;
         while (const auto change = next_change(rest)) {
             if (is_paged_cell(change->cell)) {
@@ -282,7 +314,7 @@ bool JoinOp::fetch_behind_heads(const Cells& mine) {
         fetch_failed_ |= !good;
         if (--fetching_ == 0) fetch_failed_ ? not_merged() : merged();
     };
-    for (const Answer& answer : answers_) {
+    for (const Answer& answer : boost::join(answers_, former_)) {
         std::vector<std::string_view> keys;
         for (std::string_view rest = answer.changes; const auto change = next_change(rest);)
             if (is_paged_cell(change->cell) && CellView::parse(change->cell) &&
@@ -354,6 +386,7 @@ bool JoinOp::repaired(Answer& answer) {
 }
 
 bool JoinOp::on_peer_lost(NodeId peer) {
+    if (phase_ == Phase::collecting) return on_former_reply(peer, {});
     Answer* answer = answer_of(peer);
     if (answer == nullptr || !answer->waiting) return false;
     if (phase_ == Phase::repairing) return answer->repairing && repaired(*answer);

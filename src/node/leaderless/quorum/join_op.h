@@ -52,7 +52,7 @@ class JoinOp final : public BusOp {
     bool on_deadline() override;
 
   private:
-    enum class Phase : uint8_t { reading, merging, repairing, over };
+    enum class Phase : uint8_t { collecting, reading, merging, repairing, over };
     struct Answer {
         NodeId node = 0;
         size_t place = 0;
@@ -62,6 +62,9 @@ class JoinOp final : public BusOp {
         std::vector<std::string> in_pages = {};  // keys that it was sent deltas of, or is to be reconciled in
         bool lacks_more = false;                 // than it was sent
     };
+    bool ask_former_replicas();
+    bool on_former_reply(NodeId from, std::string_view changes);
+    bool ask_replicas();
     Answer* answer_of(NodeId node);
     bool met() const;
     /// Another replica has shown a heavy collection that isn't here yet: not even a write goes on then.
@@ -102,7 +105,8 @@ class JoinOp final : public BusOp {
     const uint64_t pauses_;  // Fencing::pauses() when it began
     std::shared_ptr<const ShardPlan> plan_;
     Quorum quorum_;
-    Phase phase_ = Phase::reading;
+    Phase phase_ = Phase::collecting;
+    std::vector<Answer> former_;  // of owners that may still have to hand the keys off; no quorum counts them
     std::vector<Answer> answers_;
     bool has_fetched_ = false;  // what stands behind heads
     NodeId newer_replica_ = 0;

@@ -34,6 +34,14 @@ ReplicaDisks disks_of(const PeerLayer& peers) {
     return {peers.plans.topology(), peers.cluster};
 }
 
+/// A node that is catching up asks for all keys that it must keep, but shows only those that both keep. So it
+/// also fetches the keys with a reduced replication factor that the peer has yet to hand off.
+Copies min_copies_to_ask_for(const PeerLayer& peers, ShardId shard, NodeId peer) {
+    const ClusterCore& cluster = peers.cluster;
+    const bool wants_all = !cluster.placement.is_plain() && !cluster.settled(shard);
+    return least_shared(peers.plans.ring(), shard, cluster.self, wants_all ? cluster.self : peer);
+}
+
 }  // namespace
 
 /// One comparison of a shard with one peer.
@@ -44,8 +52,8 @@ class ShardSync::ExchangeOp final : public BusOp {
           shard_(shard),
           peer_(peer),
           done_(std::move(done)),
-          least_(least_shared(*sync.peers_.plans.topology().ring, shard, sync.cluster_.self, peer)),
-          shared_(sync.copy_, sync.cluster_, least_),
+          least_(min_copies_to_ask_for(sync.peers_, shard, peer)),
+          shared_(sync.copy_, sync.cluster_, least_shared(sync.peers_.plans.ring(), shard, sync.cluster_.self, peer)),
           exchange_(shared_, shard) {}
 
     /// True when it's over.
