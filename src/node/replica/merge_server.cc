@@ -115,7 +115,7 @@ bool MergeServer::may_need_memory(std::string_view changes) const {
     return false;
 }
 
-/// A merge that may have to be refused for lack of memory goes to an executor, which checks that.
+/// A merge that must wait for the log, or may be refused for lack of memory, goes to an executor instead.
 bool MergeServer::needs_background(std::string_view cell, MergeReason reason) const {
     const LocalReplica& local = peers_.local;
     const bool is_repair = reason == MergeReason::repair;
@@ -125,7 +125,8 @@ bool MergeServer::needs_background(std::string_view cell, MergeReason reason) co
     if (__builtin_expect(cell.size() <= limit, 1)) return false;
     const bool lacks_memory = !local.evicts() && !local.store().log_enabled() && local.is_above_maxmemory();
     const auto view = CellView::parse(cell);
-    return view && view->type() != ValueType::string && !lacks_memory && !local.is_loading();
+    return view && view->type() != ValueType::string && !lacks_memory && !local.is_loading() &&
+           local.log_takes_more();
 }
 
 void MergeServer::merge_in_background(const Sender& from, const Merge& merge) {
