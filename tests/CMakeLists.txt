@@ -97,7 +97,11 @@ foreach(folder base tls resp client types rdb import export tools verify script 
     torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 1500 ALSO asan tsan
       COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
-  torc_test(NAME unit.${folder} LABELS unit TIMEOUT 1200 ALSO asan tsan BY_DEFAULT asan
+  set(timeout 1200)
+  if(folder STREQUAL "sim")
+    set(timeout 1800)  # the longest suite starts first
+  endif()
+  torc_test(NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan BY_DEFAULT asan
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 if(TARGET vopr)
