@@ -277,7 +277,13 @@ Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, Consist
 }
 
 Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms terms, bool write) {
-    terms.merges_unlogged = in.client.cluster.command.merges_unlogged;
+    ClusterClient::Command& command = in.client.cluster.command;
+    terms.merges_unlogged = command.merges_unlogged;
+    const bool is_replica = peers_.cluster.placement.is_plain() && peers_.plans.plan(shard).self_owns();
+    if (command.pins == nullptr && (!is_replica || command.other_shards != nullptr)) {
+        command.pins = std::make_unique<CopyPins>(peers_.cluster.pinned_copies);
+        rules_.for_each_cell_name(in, [&](std::string_view name) { command.pins->add(name); });
+    }
     const bool all_shards = peers_.plans.ring().decides_as_one();
     std::vector<std::string> keys;
     rules_.for_each_cell_name(in, [&](std::string_view key) {

@@ -52,7 +52,7 @@ Routed MultiSlotRouter::route_to_written_slot(const RouteInput& in, std::span<co
     if (!state.attempt.joined) {
         // Commands on its other slots take other ways, so it waits for earlier ones, and later ones for it.
         if (in.is_from_client() && !in.client.replies->empty()) return in.wait_for_replies();
-        if (state.command.other_shards != nullptr) state.command.other_shards->joined.clear();
+        if (state.command.other_shards != nullptr) state.command.other_shards->clear();
     }
     const Routed routed =
         keys_.route(in, leading, write ? KeyRouter::Access::write : KeyRouter::Access::quorum_read);
@@ -64,19 +64,16 @@ Routed MultiSlotRouter::route_to_written_slot(const RouteInput& in, std::span<co
 Routed MultiSlotRouter::read_other_shards(const RouteInput& in, std::span<const SlotUse> uses,
                                           ShardId leading) {
     ClusterClient& state = in.client.cluster;
-    std::unique_ptr<ClusterClient::OtherShards>& others = state.command.other_shards;
+    std::unique_ptr<std::vector<ShardId>>& others = state.command.other_shards;
     JoinTerms terms;
     terms.level = peers_.levels.level(in.client, false);
     for (const SlotUse& use : uses) {
         const ShardId shard = shard_of(use.slot);
-        const bool is_read = others != nullptr && std::ranges::count(others->joined, shard) != 0;
+        const bool is_read = others != nullptr && std::ranges::count(*others, shard) != 0;
         if (shard == leading || is_read || peers_.plans.trusts_own_copy(shard)) continue;
         if (terms.level == Consistency::one && peers_.plans.plan(shard).self_owns()) continue;
-        if (others == nullptr) {
-            others = std::make_unique<ClusterClient::OtherShards>(peers_.cluster.pinned_copies);
-            rules_.for_each_cell_name(in, [&](std::string_view name) { others->pins.add(name); });
-        }
-        others->joined.push_back(shard);
+        if (others == nullptr) others = std::make_unique<std::vector<ShardId>>();
+        others->push_back(shard);
         state.attempt.joined = false;
         return keys_.read_replicas(in, shard, terms, false);
     }

@@ -126,19 +126,15 @@ struct ClusterClient {
         bool is_behind = false;            // keys that they don't declare may be stale all the same
     } attempt;
 
-    /// The keys that a command reads from other shards than the one that it is routed by.
-    struct OtherShards {
-        CopyPins pins;
-        std::vector<ShardId> joined;  // while Attempt::joined
-        explicit OtherShards(PinnedCopies& copies) : pins(copies) {}
-    };
     /// What lasts over all attempts, until the command has run.
     struct Command {
         bool needs_all_slots = false;  // its script was taken back, for a key of another slot
         bool needs_catch_up = false;   // it must not run while undeclared keys may be stale
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read
         bool merges_unlogged = false;  // a read that no other node can serve (NodeCore::may_merge_unlogged)
-        std::unique_ptr<OtherShards> other_shards;
+        std::unique_ptr<CopyPins> pins;  // of its keys, if this node may not be a replica of them all
+        /// The shards that it has read besides the one that it is routed by, while Attempt::joined.
+        std::unique_ptr<std::vector<ShardId>> other_shards;
         std::unique_ptr<PauseTimes> pauses;
     } command;
     void end_command() {
