@@ -227,6 +227,9 @@ void Observer::note_cell(Watched& key, const Cell& cell, unsigned machine, bool 
                                                       .unasked_us = unasked};
         }
     }
+    if (std::ranges::all_of(cell.siblings, &Sibling::nil))
+        for (const Dot& entry : cell.context)
+            if (key.written.try_emplace({"deletion", entry}).second) key.deleted_us = cluster_.events.now_us();
     for (const ExpirySibling& expiry : cell.expiries)
         note(key, "expiry", expiry.dot, std::to_string(expiry.at_ms), machine);
     for (const Total& total : cell.totals) note(key, "total", total.dot, show(total), machine);
@@ -266,7 +269,7 @@ void Observer::acknowledged(const HistoryOp& op) {
         // Of two writes in one turn of a node only the second can be seen.
         const bool may_be_covered = std::ranges::any_of(
             key->values, [&](const auto& other) { return other.second.us >= op.start_us; });
-        if (may_be_covered) return;
+        if (may_be_covered || key->deleted_us >= op.start_us) return;
         return fail(fmt::format("acknowledged, but no machine has it: {}", describe(op)));
     }
     check_decision(*key, value->second, op);

@@ -91,6 +91,7 @@ class Observer final : public SimWatcher {
         std::map<unsigned, int64_t> asked;  // when a machine last asked others for it
         Context reaped;                     // what its tombstones covered that were reaped early
         uint64_t fence = 0;                 // when the last one was
+        int64_t deleted_us = -1;            // when the newest deletion was first seen
     };
     struct Merge {  // that a machine was sent
         std::vector<std::pair<Watched*, std::vector<Dot>>> changes;
