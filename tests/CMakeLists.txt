@@ -44,7 +44,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     Levels/DiskFaults.APauseOr* Levels/DiskFaults.NoNodeYields*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.* ClockSteps.*AreDown
     LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*
-    LargeCollections.CopiesHave* Threads/FreezeRaces.*/1 Matrix/*_Other_*_3 Matrix/*_All_*_3 Matrix/*_1)
+    InterruptedDrain.* LargeCollections.CopiesHave* Threads/FreezeRaces.*/1 Matrix/*_Other_*_3 Matrix/*_All_*_3 Matrix/*_1)
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/io/log.h"
+#include "cluster/paxos/step_verdict.h"
 #include "control/levels/joint_move.h"
 #include "keyspace/cluster_state/replica_disks.h"
 
@@ -13,8 +14,19 @@ namespace torc {
 namespace {
 
 constexpr int64_t kTendMs = 250;
-/// A joiner that's down for so long is given up.
+/// A move is aborted when a node that gains shards is down for so long.
 constexpr int64_t kGiveUpJoinerMs = 30'000;
+
+/// True if the ring's move gives shards to a member that has long been down. That member can't be replaced
+/// while the move runs.
+bool waits_for_lost_member(const ControlState& state, const RingState& ring) {
+    return ring.move && std::ranges::any_of(ring.members, [&](const RingMember& member) {
+               const Member* const known = state.membership.find(member.id);
+               return known != nullptr && known->liveness == Liveness::down &&
+                      state.now_ms() - known->since_ms > kGiveUpJoinerMs &&
+                      !RingTable(ring).gained(member.id).empty();
+           });
+}
 
 void log_coordination(const RingState& before, const RingState& after) {
     const bool has_one = after.coordinators == Coordinators::one;
@@ -128,8 +140,10 @@ void RingDriver::tend_move() {
     if (ring.cluster_id == 0 || ring.level_switch || state_.keeper.is_busy() || stop_stranded_move(ring))
         return;
     if (draining_ && !ring.move && ring.member(cluster_.self) != nullptr) {
-        state_.keeper.propose(drain_step());
-        return;
+        const RingStep step = drain_step();
+        if (!waits_for_lost_member(state_, judge_step(ring, step, {}).next))
+            return state_.keeper.propose(step);
+        state_.keeper.note_once("The drain waits for a member that is down: start it or replace it");
     }
     if (!leads()) return;
     if (!ring.move) return promote_spare();
@@ -152,6 +166,10 @@ void RingDriver::tend_move() {
     } else if (ring.move->kind != RingMove::Kind::leave && ms - gone_since_ms > kGiveUpJoinerMs) {
         step.kind = RingStep::Kind::abort;
         log_warning("Node {} went down while shards were being moved to it: aborting",
+                    node_name(ring.move->subject));
+    } else if (ring.move->kind == RingMove::Kind::leave && waits_for_lost_member(state_, ring)) {
+        step.kind = RingStep::Kind::abort;
+        log_warning("A member that was to get shards of node {} is down: aborting",
                     node_name(ring.move->subject));
     } else {
         return;
