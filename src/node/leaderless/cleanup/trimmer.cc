@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "base/config/config.h"
+#include "base/mutant.h"
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/cell_keyspace.h"
@@ -96,7 +97,7 @@ void Trimmer::on_timer() {
     if (wanted_.empty()) return;
     if (peers_.plans.ring().has_levels()) trim_linearizable();
     const LocalReplica& local = peers_.local;
-    const int64_t horizon_ms = local.settings().tombstone_horizon_seconds.load() * 1000;
+    const int64_t horizon_ms = mutant("entry-retired-early") ? 0 : local.settings().tombstone_horizon_seconds.load() * 1000;
     auto at_work = cluster_.actors.at_work(now, horizon_ms / 2);
     if (!at_work || !peers_.plans.topology().everybody_is_up(cluster_.self)) return wanted_.clear();
     const EndedBefore ended{std::move(*at_work), local.wall_ms() - horizon_ms};
