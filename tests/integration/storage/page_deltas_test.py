@@ -8,6 +8,7 @@ import random
 import subprocess
 import sys
 import unittest
+from functools import partial
 
 from harness.cases import TextServerCase
 from harness.node import figure
@@ -64,22 +65,25 @@ class PageDeltas(TextServerCase):
                          ("PFADD", "{t}log", *range(3000)), ("XGROUP", "CREATE", "{t}stream", "group", 0, "MKSTREAM"),
                          *(("XADD", "{t}stream", "*", "field", name) for name in names)])
 
+    def read_while_dirty(self, client, rng):
+        """Changes the values and returns them, or None if a checkpoint has logged all pages meanwhile."""
+        client.pipeline([command for _ in range(60) for command in some_changes(rng)])
+        values = client.pipeline(READS)
+        return values if figure(self.node, "dirty_pages") else None
+
     def change_and_kill(self, *arguments):
         rng = random.Random(int(os.environ.get("SEED", 1)))
         client = self.serve(*arguments)
         self.fill(client)
-        dirty_pages = 0
         for _ in range(int(os.environ.get("ROUNDS", 3))):
             for _ in range(100):
                 client.pipeline([command for _ in range(rng.choice([1, 30])) for command in some_changes(rng)])
-            before = client.pipeline(READS)
+            before = wait_for("a moment between checkpoints", partial(self.read_while_dirty, client, rng), pause=0)
             self.assertFalse([reply for reply in before if isinstance(reply, str) and reply.startswith("-")])
-            dirty_pages += figure(self.node, "dirty_pages")
             self.node.kill()
             client = self.serve(*arguments)
             for read, expected in zip(READS, before):
                 self.assertEqual(client(*read), expected, read[:2])
-        self.assertGreater(dirty_pages, 0)
         client.pipeline([command for _ in range(50) for command in some_changes(rng)])
         self.stop()
         checked = subprocess.run([TOOL, "check", self.data], capture_output=True, text=True, check=False)
