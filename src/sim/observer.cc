@@ -147,6 +147,7 @@ void Observer::look(unsigned machine, Watched& key) {
     if (record.is(bytes)) return record.unchanged(lsn);
     const auto cell = decode_cell(bytes);
     if (!cell) return fail(fmt::format("machine {} has a malformed cell of {}", machine, key.name));
+    check_pruning(key, *cell, machine);
     record.found(bytes, *cell, lsn);
     record.logged(always_sync_ ? store.log().synced_lsn() : store.log().written_lsn());
     check_births(key, record, *cell, machine);
@@ -521,6 +522,24 @@ void Observer::check_hand_over(Watched& key, unsigned machine) {
             if (!copy(key, static_cast<unsigned>(owner)).ever_covered(dot))
                 return fail(fmt::format("machine {} drops {}, and machine {}, an owner, never had {}",
                                         machine, key.name, owner, show(dot)));
+    }
+}
+
+/// The first copy with a higher floor is that of the node that has pruned.
+void Observer::check_pruning(Watched& key, const Cell& cell, unsigned machine) {
+    if (cell.floor <= key.floor) return;
+    key.floor = cell.floor;
+    const auto topology = cluster_.machine(machine).process->cluster().topology();
+    for (const Dot& entry : copy(key, machine).context().entries) {
+        if (!has_retired({cell.context.data(), cell.context.size()}, cell.floor, entry)) continue;
+        for (const NodeId id : keepers(*topology->ring, key)) {
+            if (machine_of(id) < 0) continue;
+            const auto owner = static_cast<unsigned>(machine_of(id));
+            const bool is_running = can_look(owner) && at(owner).actor == entry.actor;
+            if (is_running || !copy(key, owner).ever_covered(entry))
+                return fail(fmt::format("machine {} prunes {} of {}, which machine {} {}", machine, show(entry),
+                                        key.name, owner, is_running ? "may continue" : "never had"));
+        }
     }
 }
 

@@ -7,6 +7,7 @@
 //                     of the owners, by the ring of the node that decided (invariants 13, 15)
 //   deadlines         a forward that came too late isn't run (invariant 3)
 //   hand-over         a copy goes only when every owner has covered what was in it (invariant 10)
+//   pruning           a pruned entry is not that of a running member, and all owners had it (invariant 16)
 //   early reaping     what a reaped tombstone had covered is on no machine but one below the fence
 //   settling          who calls its copy of a shard settled covers each write that had been acknowledged, and
 //                     was held by a majority of the present owners, when it became unsettled (invariant 2)
@@ -91,6 +92,7 @@ class Observer final : public SimWatcher {
         std::map<unsigned, int64_t> asked;  // when a machine last asked others for it
         Context reaped;                     // what its tombstones covered that were reaped early
         uint64_t fence = 0;                 // when the last one was
+        Stamp floor = 0;                    // the highest of any copy
         int64_t deleted_us = -1;            // when the newest deletion was first seen
     };
     struct Merge {  // that a machine was sent
@@ -141,6 +143,7 @@ class Observer final : public SimWatcher {
     void check_decision(const Watched& key, const Value& value, const HistoryOp& op);
     void forget_reaped(Watched& key, unsigned machine);
     void check_stays_deleted(const Watched& key, const Cell& cell, unsigned machine);
+    void check_pruning(Watched& key, const Cell& cell, unsigned machine);
     void check_hand_over(Watched& key, unsigned machine);
     /// What the machine has of the key; empty: nothing.
     std::string cell_of(unsigned machine, const std::string& key);
