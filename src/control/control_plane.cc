@@ -67,6 +67,7 @@ ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, c
                                   [this] { on_ring_adopted(); })},
       database_gate_(disk, settings.directory, cluster.self),
       member_file_(disk, settings.directory, "cluster-members"),
+      handoff_file_(disk, settings.directory, "cluster-handoffs"),
       order_file_(disk, settings.directory, cluster.self) {
     cluster_.switch_request.allow(settings.coordinators != Coordinators::all);
 }
@@ -80,6 +81,7 @@ Result<void> ControlPlane::open() {
         if (facts.id != cluster_.self) state_.membership.remember(facts, state_.now());
     seen_incarnation_ = state_.membership.self().incarnation;
     cluster_.set_incarnation(seen_incarnation_);
+    handoffs_.restore(handoff_file_.load().value_or(""));
     on_ring_adopted();
     publish();
     return {};
@@ -180,6 +182,7 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
             disk_reports_.on_message(from, sender->facts.actor, body, state_.now_ms());
     if (what == ControlFrame::member_key && gate() != nullptr)
         if (const auto reply = gate()->on_key_message(body)) state_.links.send(from, what, *reply);
+    if (what == ControlFrame::handoffs) handoffs_.on_report(*table_, from, body);
     if (what == ControlFrame::take_over) take_over_.on_message(from, body, state_.now_ms());
     if (what == ControlFrame::step_down) step_down_.on_message(from, body);
     if (what == ControlFrame::busy_watch) busy_watch_.on_message(from, body, state_.now());
@@ -283,6 +286,11 @@ void ControlPlane::pump() {
     state_.links.send(ControlFrame::take_over, take_over_.take_outgoing());
     state_.links.send(ControlFrame::step_down, step_down_.take_outgoing());
     state_.links.send(ControlFrame::busy_watch, busy_watch_.take_outgoing());
+    if (handoffs_.take_changed()) {
+        handoff_file_.set(handoffs_.save());
+        changed_ = true;
+    }
+    handoff_file_.poll(*host_, state_.now_ms());
     changed_ |= take_over_.take_changed();
     changed_ |= disk_reports_.take_changed();
     changed_ |= step_down_.take_changed();
@@ -325,6 +333,7 @@ void ControlPlane::on_ring_adopted() {
         doubted_[id] |= shards;
         take_over_.doubt(id, shards);
     }
+    handoffs_.on_ring(*before, table, cluster_.placement);
     driver_.on_ring_adopted(before->state());
     cluster_id_ = ring.cluster_id;
     changed_ = true;
@@ -393,6 +402,7 @@ void ControlPlane::publish() {
         // Such a peer answers probes, but its stuck threads can't even hand over.
         if (peer.disk == DiskState::hung && peer.liveness == Liveness::alive) peer.liveness = Liveness::suspect;
         topology->has_disk_faults |= peer.disk != DiskState::healthy;
+        if (!peer.usable() || peer.disk != DiskState::healthy) handoffs_.on_absent(peer.id);
         peer.actor = member->facts.actor;
         peer.incarnation = member->facts.incarnation;
         peer.doubted = doubted_in(*member);
@@ -411,6 +421,7 @@ void ControlPlane::publish() {
         }
         topology->peers.push_back(std::move(peer));
     }
+    topology->former_replicas = handoffs_.former_replicas();
     topology->handover = step_down_.stage();
     std::ranges::sort(topology->peers, {}, &Peer::id);
     std::vector<ActorId> actors = {cluster_.actor};
@@ -427,6 +438,7 @@ void ControlPlane::note_foreign_data() {
     const NodeId self = cluster_.self;
     const ShardSet own = topology->ring->owned(self) | topology->ring->next_owned(self);
     int64_t in_own = 0;
+    ShardSet unfinished;
     for (unsigned s = 0; s < kShards; ++s) {
         ShardCells& cells = cluster_.cells[s];
         int64_t bytes = 0;
@@ -434,12 +446,24 @@ void ControlPlane::note_foreign_data() {
             bytes = cells.bytes.load(std::memory_order_relaxed);
         else if (!cluster_.placement.is_plain())
             in_own += bytes = cluster_.foreign(*topology->ring, static_cast<ShardId>(s)).bytes;
+        unfinished[s] = bytes > 0;
         if (bytes <= 0)
             cells.foreign_since_ms.store(0, std::memory_order_relaxed);
         else if (cells.foreign_since_ms.load(std::memory_order_relaxed) == 0)
             cells.foreign_since_ms.store(at_ms, std::memory_order_relaxed);
     }
     cluster_.note_foreign_in_own(in_own);
+    if (!cluster_.placement.is_plain()) report_handoffs(*topology->ring, unfinished);
+}
+
+void ControlPlane::report_handoffs(const RingTable& ring, const ShardSet& unfinished) {
+    const std::string report = HandoffTracker::report(ring, unfinished);
+    handoffs_.on_report(*table_, cluster_.self, report);
+    broadcast(ControlFrame::handoffs, HandoffTracker::kSince, report);
+    // An older release sends no report, and is waited for only while it can't be reached.
+    for (const auto& [peer, links] : state_.links.all())
+        if (state_.links.has(peer) && state_.links.version(peer) < HandoffTracker::kSince)
+            handoffs_.on_report(ring, peer, HandoffTracker::report(ring, {}));
 }
 
 void ControlPlane::save_members() {

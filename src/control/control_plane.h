@@ -24,6 +24,7 @@
 #include "control/peers/disk_reports.h"
 #include "control/peers/step_down.h"
 #include "control/peers/take_over.h"
+#include "control/ring/handoff_tracker.h"
 #include "control/ring/order_file.h"
 #include "control/ring/ring_driver.h"
 #include "control/ring/ring_joiner.h"
@@ -108,6 +109,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void publish();
     void refresh_snapshot() { snapshots_.refresh(clock_sync_.skew_ms(), driver_.is_draining()); }
     void note_foreign_data();
+    void report_handoffs(const RingTable& ring, const ShardSet& unfinished);
     void save_members();
     void start_order(const ClusterOrder& order);
     bool is_pending(const ClusterOrder& order) const;
@@ -121,6 +123,8 @@ class ControlPlane final : public BusControl, public BusUser {
     DatabaseGate database_gate_;
     BackgroundFile member_file_;  // tells a restarted node its peers' addresses
     std::string saved_addresses_;
+    HandoffTracker handoffs_;
+    BackgroundFile handoff_file_;
     OrderFile order_file_;
     FounderElection election_{cluster_.self};
     RingJoiner joiner_{cluster_, state_, election_, [this] {

@@ -32,5 +32,44 @@ TEST_F(ReorderedOwners, AKeyWithOneCopyIsFoundThroughoutASwitch) {
     }
 }
 
+TEST_F(ReorderedOwners, AKeyIsUnavailableUntilItsFormerReplicaIsBack) {
+    form(3);
+    const NodeId first = core(0).topology()->ring->owners(0).front();
+    unsigned coordinator = 0;
+    while (cluster_.machine(coordinator).id != first) ++coordinator;
+    const unsigned former = (coordinator + 1) % 3, third = (coordinator + 2) % 3;
+    const std::string key = keys_of({former}, 1).front(), other_key = keys_of({third}, 1).front();
+    const auto ask = [&](const std::string& line) {
+        const Reply reply = send(third, 1, line);
+        for (int i = 0; i < 1500 && reply->empty(); ++i) cluster_.run_for(10 * kMs);
+        return *reply;
+    };
+    const auto expect_unavailable = [&] {
+        for (int i = 0; i < 8; ++i) {
+            EXPECT_THAT(ask("GET " + key), testing::StartsWith("-"));
+            cluster_.run_for(kS);
+        }
+        EXPECT_THAT(ask(fmt::format("MGET {} plain", key)), testing::StartsWith("-NOREPLICAS"));
+        EXPECT_THAT(ask("KEYS *"), testing::StartsWith("-NOREPLICAS"));
+        EXPECT_THAT(ask("EVAL \"return redis.call('GET', ARGV[1])\" 0 " + key),
+                    testing::HasSubstr("no copy"));
+        EXPECT_EQ(ask("GET " + other_key), "$1\r\n2\r\n");
+    };
+    ASSERT_EQ(ask(fmt::format("MSET {} 1 {} 2", key, other_key)), "+OK\r\n");
+    cluster_.crash(former);
+    ASSERT_EQ(ask("TORC.RING COORDINATORS ONE"), "+OK\r\n");
+    expect_unavailable();
+    cluster_.crash(coordinator);
+    ASSERT_TRUE(cluster_.start(coordinator));
+    expect_unavailable();
+
+    ASSERT_TRUE(cluster_.start(former));
+    for (int i = 0; i < 100; ++i) EXPECT_NE(ask("GET " + key), "$-1\r\n");
+    cluster_.run_for(3 * kS);
+    cluster_.crash(former);
+    cluster_.run_for(3 * kS);
+    EXPECT_EQ(ask("GET " + key), "$1\r\n1\r\n");
+}
+
 }  // namespace
 }  // namespace torc

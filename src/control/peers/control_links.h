@@ -31,6 +31,7 @@ enum class ControlFrame : uint8_t {
     clock = 30,
     founding = 31,
     member_key = 32,
+    handoffs = 33,
 };
 
 class ControlLinks {

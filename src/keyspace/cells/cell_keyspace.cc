@@ -658,8 +658,10 @@ std::string_view CellKeyspace::refusal_of_own_copy(std::string_view key) const {
         if (!cluster.settled(shard)) return kKeyIsCatchingUp;
     }
     // The router has fetched the declared keys from their replicas.
-    const bool has_copy = ring.rank(cluster.self, shard) < cluster.placement.copies(key) ||
-                          std::ranges::find(run_.known, key, &KeyRef::bytes) != run_.known.end();
+    const Copies copies = cluster.placement.copies(key);
+    const bool is_kept = ring.rank(cluster.self, shard) < copies &&
+                         (copies == kAllOwners || !run_.topology->lacking_handoff(copies)[shard]);
+    const bool has_copy = is_kept || std::ranges::find(run_.known, key, &KeyRef::bytes) != run_.known.end();
     return has_copy ? std::string_view() : kKeyWithoutCopy;
 }
 

@@ -25,6 +25,13 @@ bool Topology::everybody_is_up(NodeId self) const {
     });
 }
 
+ShardSet Topology::lacking_handoff(Copies copies) const {
+    ShardSet shards;
+    for (const FormerReplica& former : former_replicas)
+        if (former.was_absent && former.copies == copies) shards |= former.shards;
+    return shards;
+}
+
 ClusterCore::ClusterCore(NodeId self_id, ActorId actor_id, std::string own_datacenter)
     : self(self_id),
       actor(actor_id),

@@ -79,11 +79,20 @@ enum class HandoverStage : uint8_t {
     closing,           // this node's own clients get their replies, and begin nothing new
 };
 
+/// An owner that may still have to hand off keys with a reduced replication factor (handoff_tracker.h).
+struct FormerReplica {
+    NodeId node = 0;
+    Copies copies = kAllOwners;  // of those keys
+    ShardSet shards;
+    bool was_absent = false;  // so the new replicas may have caught up without it
+};
+
 /// The cluster at one moment; immutable.
 struct Topology {
     uint64_t version = 0;
     std::shared_ptr<const RingTable> ring;
     std::vector<Peer> peers;  // all but ourselves, by id
+    std::vector<FormerReplica> former_replicas;
     HandoverStage handover = HandoverStage::none;
     bool has_disk_faults = false;  // some peer's disk isn't healthy
     bool is_ring_synced = true;    // otherwise a crash brings an older ring back
@@ -93,6 +102,8 @@ struct Topology {
     /// Are all members alive and settled, and no move under way? So everybody can be asked, and it's known
     /// who everybody is.
     bool everybody_is_up(NodeId self) const;
+    /// The shards in which even a replica that is in sync may lack keys with so many copies.
+    ShardSet lacking_handoff(Copies copies) const;
 };
 
 /// Sums over the node's life, for INFO; relaxed.

@@ -93,6 +93,7 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
         const bool compares_later = access == Access::read && replicas.self_owns() && cluster.settled(shard);
         needs_quorum = state.request.must_join || (level != Consistency::one && !compares_later);
     }
+    needs_quorum |= lacks_handoff(in);
     return needs_quorum ? read_quorum_first(in, shard, level, write) : Routed::here;
 }
 
@@ -158,6 +159,16 @@ Copies KeyRouter::copies_of_keys(const RouteInput& in) {
     rules_.for_each_cell_name(
         in, [&](std::string_view name) { copies = std::max(copies, placement.copies(name)); });
     return copies == 0 ? kAllOwners : copies;
+}
+
+bool KeyRouter::lacks_handoff(const RouteInput& in) {
+    const Topology& topology = peers_.plans.topology();
+    if (__builtin_expect(topology.former_replicas.empty(), 1)) return false;
+    bool lacks = false;
+    rules_.for_each_cell_name(in, [&](std::string_view name) {
+        lacks |= topology.lacking_handoff(peers_.cluster.placement.copies(name))[shard_of(key_slot(name))];
+    });
+    return lacks;
 }
 
 bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
@@ -264,7 +275,8 @@ bool KeyRouter::can_write(const RouteInput& in, const ShardPlan& replicas, Consi
 
 Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, Consistency level, bool write) {
     const ShardPlan& replicas = peers_.plans.plan(shard, copies_of_keys(in));
-    const bool may_have_moved = !peers_.cluster.placement.is_plain() && !peers_.cluster.settled(shard);
+    const bool may_have_moved =
+        !peers_.cluster.placement.is_plain() && (!peers_.cluster.settled(shard) || lacks_handoff(in));
     if (replicas.owners == 1 && replicas.self_owns() && !may_have_moved) return Routed::here;
     JoinTerms terms;
     // A write must find every earlier write that a majority has acknowledged.
@@ -279,6 +291,7 @@ Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, Consist
 Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms terms, bool write) {
     ClusterClient::Command& command = in.client.cluster.command;
     terms.merges_unlogged = command.merges_unlogged;
+    terms.needs_former_replicas = terms.must || !peers_.levels.sloppy(in.client);
     const bool is_replica = peers_.cluster.placement.is_plain() && peers_.plans.plan(shard).self_owns();
     if (command.pins == nullptr && (!is_replica || command.other_shards != nullptr)) {
         command.pins = std::make_unique<CopyPins>(peers_.cluster.pinned_copies);

@@ -47,6 +47,8 @@ class KeyRouter {
     /// For `cluster-redirect yes`. Returns true, and sets the MOVED error, if the client is sent to that
     /// node.
     bool redirects(const RouteInput& in, SlotId slot, NodeId target, bool write);
+    /// True if a key of the command may be only on a former replica (Topology::lacking_handoff()).
+    bool lacks_handoff(const RouteInput& in);
 
   private:
     bool admit(const RouteInput& in, const ShardPlan& plan, bool write);

@@ -37,6 +37,11 @@ Copies min_copies_of_walk(const KeyPlacement& placement, const CommandSpec& spec
 
 /// The error of a walk for which these shards lack a whole copy.
 std::string_view refusal_for_shards(PeerLayer& peers, const ShardSet& lacking, Copies copies) {
+    for (const FormerReplica& former : peers.plans.topology().former_replicas) {
+        if (!former.was_absent || former.copies < copies) continue;
+        const Peer* const peer = peers.plans.topology().peer(former.node);
+        return peer == nullptr || peer->usable() ? kWalkIsEarly : kWalkLacksReplicas;
+    }
     bool can_catch_up = true;
     for_each_shard(lacking, [&](ShardId shard) {
         for (const Copies each : {kAllOwners, copies}) {

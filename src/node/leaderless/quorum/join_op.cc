@@ -67,19 +67,33 @@ bool JoinOp::start() {
         const Replica& replica = plan_->replicas[i];
         if (!replica.self && replica.usable) answers_.push_back({replica.id, i, false, false, {}});
     }
+    find_needed_former_replicas();
     return !ask_former_replicas() && ask_replicas();
+}
+
+void JoinOp::find_needed_former_replicas() {
+    for (const FormerReplica& former : peers_.plans.topology().former_replicas) {
+        const auto may_hold = [&](const std::string& key) {
+            return former.copies == peers_.cluster.placement.copies(key) && former.shards[shard_of(key_slot(key))];
+        };
+        if (former.node != peers_.cluster.self && std::ranges::any_of(keys_, may_hold))
+            needed_former_.push_back(former.node);
+    }
 }
 
 /// Keys with a reduced replication factor change their replicas when a switch of coordinators reorders the
 /// owners. The other owners are asked first, because they drop a key once its new replicas have it. Returns
 /// false if none was asked.
 bool JoinOp::ask_former_replicas() {
-    if (peers_.cluster.placement.is_plain() || std::ranges::all_of(plan_->replicas, &Replica::settled)) return false;
+    if (peers_.cluster.placement.is_plain()) return false;
+    const bool is_catching_up = !std::ranges::all_of(plan_->replicas, &Replica::settled);
     const ReadMessage message{number, true, {keys_.begin(), keys_.end()}};
-    for (const Replica& other : peers_.plans.plan(shard_).replicas)
-        if (other.owner && other.alive && !other.self && answer_of(other.id) == nullptr &&
-            peers_.links.send(other.id, message))
+    for (const Replica& other : peers_.plans.plan(shard_).replicas) {
+        const bool may_hold = std::ranges::count(needed_former_, other.id) != 0 ||
+                              (is_catching_up && answer_of(other.id) == nullptr);
+        if (may_hold && other.owner && other.alive && !other.self && peers_.links.send(other.id, message))
             former_.push_back({other.id, 0, true, false, {}});
+    }
     return !former_.empty();
 }
 
@@ -91,6 +105,10 @@ bool JoinOp::on_former_reply(NodeId from, std::string_view changes) {
 
 bool JoinOp::ask_replicas() {
     phase_ = Phase::reading;
+    if (!needed_former_.empty() && terms_.needs_former_replicas) {
+        terms_.must = true;
+        return finish(false);
+    }
     if (answers_.empty()) {
         if (former_.empty() || terms_.own_damaged) return finish(met());
         merge();
@@ -121,8 +139,10 @@ void JoinOp::ask(bool only_healthy) {
 }
 
 bool JoinOp::on_tick(int64_t) {
-    const int64_t waited_ms = (peers_.clock.now_ns() - born_ns_) / 1'000'000;
-    if (phase_ == Phase::collecting) return waited_ms >= peers_.clock.request_timeout_ms() / 4 && ask_replicas();
+    if (phase_ == Phase::collecting) {
+        const int64_t waited_ms = (peers_.clock.now_ns() - born_ns_) / 1'000'000;
+        return waited_ms >= peers_.clock.request_timeout_ms() / 4 && ask_replicas();
+    }
     if (phase_ == Phase::reading) ask();
     if (phase_ == Phase::reading && terms_.all_alive && peers_.clock.now_ns() - born_ns_ >= kAllAliveNs) {
         terms_.all_alive = false;
@@ -163,7 +183,11 @@ bool JoinOp::enough() const {
 }
 
 bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
-    if (phase_ == Phase::collecting) return on_former_reply(from, reply.status == BusStatus::done ? reply.changes : "");
+    if (phase_ == Phase::collecting) {
+        if (reply.status != BusStatus::done) return on_former_reply(from, {});
+        std::erase(needed_former_, from);
+        return on_former_reply(from, reply.changes);
+    }
     Answer* answer = answer_of(from);
     if (answer == nullptr || !answer->waiting || phase_ != Phase::reading) return false;
     answer->waiting = false;

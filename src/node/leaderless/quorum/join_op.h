@@ -34,6 +34,8 @@ struct JoinTerms {
     bool own_damaged = false;
     /// The other replicas' cells are merged even if the log fails.
     bool merges_unlogged = false;
+    /// The command gets -NOREPLICAS unless each former replica that has yet to hand a key off answers.
+    bool needs_former_replicas = true;
 };
 
 class JoinOp final : public BusOp {
@@ -62,6 +64,7 @@ class JoinOp final : public BusOp {
         std::vector<std::string> in_pages = {};  // keys that it was sent deltas of, or is to be reconciled in
         bool lacks_more = false;                 // than it was sent
     };
+    void find_needed_former_replicas();
     bool ask_former_replicas();
     bool on_former_reply(NodeId from, std::string_view changes);
     bool ask_replicas();
@@ -107,6 +110,7 @@ class JoinOp final : public BusOp {
     Quorum quorum_;
     Phase phase_ = Phase::collecting;
     std::vector<Answer> former_;  // of owners that may still have to hand the keys off; no quorum counts them
+    std::vector<NodeId> needed_former_;  // that haven't answered yet
     std::vector<Answer> answers_;
     bool has_fetched_ = false;  // what stands behind heads
     NodeId newer_replica_ = 0;
