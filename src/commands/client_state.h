@@ -67,6 +67,13 @@ enum class Excess : uint8_t {
 };
 inline constexpr size_t kExcessKinds = 6;
 
+/// How a cluster presents itself to a connection. The port that the client connected to decides.
+enum class PortView : uint8_t {
+    mixed,         // no `cluster-client-port` is set, so one port serves both plain and cluster clients
+    standalone,    // the usual ports beside a `cluster-client-port`: one Redis with all keys and events
+    cluster_node,  // `cluster-client-port`: a node of Redis Cluster, with its share of keys and events
+};
+
 struct ClientState {
     // ---- fixed when the connection is made
     uint64_t id = 0;
@@ -75,6 +82,7 @@ struct ClientState {
     int64_t created_ms = 0;
     int fd = -1;
     bool local = false;  // unix socket or loopback, for enable-debug-command local and protected-mode
+    PortView port_view = PortView::mixed;  // also `mixed` on a single server, and inside the process
     uint64_t source_epoch = 0;  // it brings what a followed server sends (FollowBoard::epoch()); 0: it doesn't
 
     // ---- read by other threads

@@ -58,6 +58,7 @@ struct LiveSettings {
     Live<int> read_consistency{1}, write_consistency{1};  // Consistency of base/config/consistency.h
     Live<int> sibling_policy{1};                          // SiblingPolicy, likewise
     Live<bool> sloppy_quorum{true}, cluster_redirect{false};
+    Live<int64_t> cluster_client_port{0};  // fixed after load; 0: none
     Live<int> keyspace_scope{static_cast<int>(KeyspaceScope::cluster)};
     Live<int64_t> max_siblings{100}, cluster_request_timeout_ms{2000}, tombstone_horizon_seconds{3600};
     Live<int64_t> hint_limit_bytes{1LL << 30}, transfer_bytes_per_second{64LL << 20},

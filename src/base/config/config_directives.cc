@@ -333,6 +333,7 @@ constexpr Directive kDirectives[] = {
     choice("read-consistency", "quorum", kConsistencyLevels).live(&LiveSettings::read_consistency),
     choice("write-consistency", "quorum", kConsistencyLevels).live(&LiveSettings::write_consistency),
     yes_no("sloppy-quorum", "yes").live(&LiveSettings::sloppy_quorum),
+    integer("cluster-client-port", "0", 0, 65535).fixed().live(&LiveSettings::cluster_client_port),
     yes_no("cluster-redirect", "no").live(&LiveSettings::cluster_redirect),
     choice("cluster-keyspace-scope", "cluster", kKeyspaceScopes).live(&LiveSettings::keyspace_scope),
     choice("sibling-policy", "keep", kSiblingPolicies).live(&LiveSettings::sibling_policy),
