@@ -85,7 +85,7 @@ class Client:
             if kind in b"*~>":
                 return None if int(rest) < 0 else [self.read() for _ in range(int(rest))]
             if kind == b"%":
-                return {self.read().decode(): self.read() for _ in range(int(rest))}
+                return {Client.read(self).decode(): self.read() for _ in range(int(rest))}
         except TimeoutError as error:
             raise Silent(error) from error
         except OSError as error:

@@ -89,6 +89,7 @@ torc_test(FULL NAME process.cluster_endless_script LABELS process TIMEOUT 200 CO
 torc_test(NAME process.forwarded_rights LABELS process TIMEOUT 120 COMMAND ${python} ${here}/cluster/forwarded_rights_test.py ${server})
 torc_test(NAME process.durable_admin LABELS process TIMEOUT 180 COMMAND ${python} ${here}/cluster/durable_admin_test.py ${server})
 torc_test(NAME process.cluster_shared LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/cluster_shared_test.py ${server})
+torc_test(FULL NAME process.cluster_histories LABELS process TIMEOUT 600 COMMAND ${python} ${here}/cluster/histories_test.py ${server})
 torc_test(FULL NAME process.hash_tags LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/hash_tags_test.py ${server})
 torc_test(NAME process.cluster_memory LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/cluster_memory_test.py ${server})
 torc_test(NAME process.tls_cluster LABELS process TIMEOUT 240 COMMAND ${python} ${here}/cluster/tls_cluster_test.py ${server})
