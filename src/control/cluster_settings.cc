@@ -78,6 +78,8 @@ Result<ControlPlane::Settings> cluster_settings(const Config& config) {
     settings.client.port = announced != 0 ? announced : client_port(config);
     settings.bind = config.text("bind");
     settings.sentinel_port = port_of(config, "sentinel-port");
+    if (settings.sentinel_port != 0 && settings.coordinators == Coordinators::automatic)
+        settings.coordinators = Coordinators::one;
     if (const uint16_t outside = port_of(config, "sentinel-announce-port"); outside != 0 && settings.sentinel_port != 0)
         settings.sentinel_port = outside;
     return settings;

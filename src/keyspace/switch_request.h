@@ -1,4 +1,4 @@
-// The workers' request to the control plane that the ring switch to one coordinator.
+// A request to the control plane that the ring switch to one coordinator.
 //
 // Thread rule: any thread.
 #pragma once
@@ -19,19 +19,23 @@ class SwitchRequest {
 
     /// `command` is the name of the command that needs several slots, for the log.
     void make(std::string_view command) {
-        const std::lock_guard guard(mutex_);
-        if (command_.empty()) command_ = command;
+        make_because("A client's " + std::string(command) + " needs keys of several slots");
     }
-    /// The command of the first request since the last call; empty if there was none.
+    /// `reason` is a sentence for the log.
+    void make_because(std::string reason) {
+        const std::lock_guard guard(mutex_);
+        if (reason_.empty()) reason_ = std::move(reason);
+    }
+    /// The reason of the first request since the last call; empty if there was none.
     std::string take() {
         const std::lock_guard guard(mutex_);
-        return std::exchange(command_, {});
+        return std::exchange(reason_, {});
     }
 
   private:
     std::atomic<bool> is_allowed_{true};
     std::mutex mutex_;
-    std::string command_;
+    std::string reason_;
 };
 
 }  // namespace torc

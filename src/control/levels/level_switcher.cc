@@ -245,9 +245,9 @@ void LevelSwitcher::regroup_if_wanted(const Topology& topology, int64_t now_ms) 
     if (changes_.current() || !obstacle_to(topology, {ring.linearizable, Coordinators::one}).text.empty())
         return;
     if (!is_set) {
-        const std::string command = cluster_.switch_request.take();
-        if (command.empty()) return;
-        log_notice("A client's {} needs keys of several slots (cluster-coordinators auto)", command);
+        const std::string reason = cluster_.switch_request.take();
+        if (reason.empty()) return;
+        log_notice("{} (cluster-coordinators auto)", reason);
     }
     changes_.add({.kind = LevelChange::Kind::set_coordinators, .coordinators = Coordinators::one});
 }

@@ -63,6 +63,7 @@ void RingDriver::on_tick() {
     next_tend_ms_ = state_.now_ms() + kTendMs;
     tend_move();
     poll_tombstones();
+    request_switch_for_sentinel();
 }
 
 void RingDriver::on_ring_adopted(const RingState& before) {
@@ -224,14 +225,27 @@ void RingDriver::make_primary(NodeId id) {
     state_.keeper.propose(step);
 }
 
+/// It waits until all members are linked, because only a link tells whether a member runs an older release.
+void RingDriver::request_switch_for_sentinel() {
+    if (state_.settings.sentinel_port == 0 || !cluster_.switch_request.is_allowed()) return;
+    const RingState& ring = state_.ring();
+    if (ring.member(cluster_.self) == nullptr || ring.move || ring.level_switch || !ring.may_switch()) return;
+    const auto can_switch = [&](const RingMember& member) {
+        return member.id == cluster_.self ||
+               (state_.is_alive(member.id) && state_.links.version(member.id) >= kBusVersionSpares);
+    };
+    if (std::ranges::all_of(ring.members, can_switch))
+        cluster_.switch_request.make_because("Clients of the sentinel-port expect one primary");
+}
+
 void RingDriver::switch_if_wanted() {
     // With linearizable keys the LevelSwitcher takes the request.
     if (state_.keeper.is_busy() || cluster_.topology()->ring->has_levels()) return;
-    const std::string command = cluster_.switch_request.take();
-    if (command.empty() || !state_.ring().may_switch() ||
+    const std::string reason = cluster_.switch_request.take();
+    if (reason.empty() || !state_.ring().may_switch() ||
         state_.member_older_than(kBusVersionSpares) != nullptr)
         return;
-    log_notice("A client's {} needs keys of several slots (cluster-coordinators auto)", command);
+    log_notice("{} (cluster-coordinators auto)", reason);
     RingStep step;
     step.kind = RingStep::Kind::switch_to_one;
     state_.keeper.propose(step);

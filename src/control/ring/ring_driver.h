@@ -45,6 +45,7 @@ class RingDriver {
     const RingMember* live_spare(const std::function<bool(const RingMember&)>& fits) const;
     RingStep drain_step() const;
     void promote_spare();
+    void request_switch_for_sentinel();
     void switch_if_wanted();
     void poll_levels();
     bool stop_stranded_move(const RingState& ring);

@@ -78,7 +78,7 @@ class OnACluster(SentinelCase):
         self.assertEqual(*(field_names(ask(address, "INFO", "sentinel")) for address in (torc, real)))
 
     def test_nodes_bound_to_one_address_each_agree_and_fail_over(self):
-        cluster = self.new_cluster("--cluster-coordinators", "one")
+        cluster = self.new_cluster()
         for host in ("127.0.0.2", "127.0.0.3", "127.0.0.4"):
             cluster.add(host=host)
         cluster.wait_settled()
