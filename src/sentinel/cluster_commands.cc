@@ -1,13 +1,11 @@
 // SENTINEL, ROLE and INFO: the commands that ask about the cluster.
 // Their replies have Redis Sentinel's fields in its order.
 //
-// A node that knows no primary has to send clients on to the next Sentinel, and each library needs another
-// reply for that:
+// A node that is cut off answers as a Redis Sentinel that is cut off, except for MASTER:
 //
-//   GET-MASTER-ADDR-BY-NAME   null            ioredis, redis-rb
-//   MASTERS                   flag s_down     redis-py, which would raise an error reply
-//   MASTER                    an error        node-redis, which on s_down asks the same Sentinel forever
-//   REPLICAS                  an empty list   all of them
+//   GET-MASTER-ADDR-BY-NAME   an address    clients check its role; Predis takes null for an unknown name
+//   MASTERS, REPLICAS         flag s_down   redis-py then asks the next Sentinel
+//   MASTER                    an error      on s_down, node-redis would ask the same Sentinel forever
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -141,7 +139,7 @@ void about_master(SentinelCall& call) {
 
 void primary_address(SentinelCall& call) {
     const SentinelView view = call.view();
-    if (call.args[2] != view.master_name || !view.knows_primary) return call.reply.null_array();
+    if (call.args[2] != view.master_name || !view.names_primary) return call.reply.null_array();
     call.reply.array(2);
     call.reply.bulk(view.primary.host);
     call.reply.bulk_integer(view.primary.port);

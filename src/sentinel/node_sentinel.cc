@@ -7,6 +7,7 @@
 #include "commands/acl/user_table.h"
 #include "commands/clients.h"
 #include "commands/cluster/cluster_map.h"
+#include "commands/cluster/named_primary.h"
 #include "commands/cluster/quorum_reach.h"
 #include "commands/command.h"
 #include "commands/following.h"
@@ -14,9 +15,9 @@
 namespace torc {
 namespace {
 
-SentinelNode sentinel_node_of(const ClusterNode& node, NodeId self, int64_t now_ms) {
+SentinelNode sentinel_node_of(const ClusterNode& node, NodeId self, bool by_hostname, int64_t now_ms) {
     return {.id = node_name(node.id),
-            .host = node.client.host,
+            .host = named_host(node, by_hostname),
             .port = node.client.port,
             .sentinel_port = node.sentinel_port,
             .is_self = node.id == self,
@@ -25,13 +26,24 @@ SentinelNode sentinel_node_of(const ClusterNode& node, NodeId self, int64_t now_
             .silent_ms = node.last_heard_ms == 0 ? 0 : std::max<int64_t>(now_ms - node.last_heard_ms, 0)};
 }
 
+/// Returns the value of the first of these directives that differs from `unset`.
+std::string first_set_directive(const Config& config, std::initializer_list<std::string_view> names,
+                                std::string_view unset) {
+    for (const std::string_view name : names)
+        if (std::string value = config.text(name); value != unset) return value;
+    return std::string(unset);
+}
+
 SentinelView single_server_view(NodeView& node, const std::string& run_id) {
     SentinelView view;
     view.own_id = view.primary.id = run_id;
-    view.knows_primary = !node.following().facts().follows();
-    const int plain_port = std::stoi(node.config().text("port"));
-    view.primary.port =
-        static_cast<uint16_t>(plain_port != 0 ? plain_port : std::stoi(node.config().text("tls-port")));
+    view.knows_primary = view.names_primary = !node.following().facts().follows();
+    const Config& config = node.config();
+    if (names_nodes_by_hostname(config)) view.primary.host = config.text("cluster-announce-hostname");
+    if (view.primary.host.empty())
+        view.primary.host = first_set_directive(config, {"cluster-announce-ip", "replica-announce-ip"}, "");
+    view.primary.port = static_cast<uint16_t>(std::stoi(first_set_directive(
+        config, {"cluster-announce-port", "replica-announce-port", "port", "tls-port"}, "0")));
     view.primary.is_self = true;
     view.primary.is_down = !view.knows_primary;
     return view;
@@ -47,18 +59,22 @@ bool is_application_client(const ClientState& client) {
 
 }  // namespace
 
-SentinelView sentinel_view_of(const ClusterPicture& picture, bool has_quorum, int64_t now_ms) {
+SentinelView sentinel_view_of(const ClusterPicture& picture, bool has_quorum, bool by_hostname,
+                              int64_t now_ms) {
     SentinelView view;
     view.own_id = node_name(picture.self);
     view.epoch = picture.epoch;
-    view.knows_primary = has_quorum && picture.node(picture.primary) != nullptr;
+    const ClusterNode* const primary = named_primary(picture, has_quorum);
+    view.names_primary = primary != nullptr;
+    view.knows_primary = has_quorum && view.names_primary;
     for (const ClusterNode& node : picture.nodes) {
-        const SentinelNode shown = sentinel_node_of(node, picture.self, now_ms);
-        if (node.id == (view.knows_primary ? picture.primary : picture.self))
-            view.primary = shown;
-        else if (view.knows_primary && node.in_ring && !node.joining)
-            view.replicas.push_back(shown);
+        SentinelNode shown = sentinel_node_of(node, picture.self, by_hostname, now_ms);
         if (!shown.is_self && node.in_ring && node.sentinel_port != 0) view.other_sentinels.push_back(shown);
+        shown.is_down |= !view.knows_primary;
+        if (node.id == (primary != nullptr ? primary->id : picture.self))
+            view.primary = shown;
+        else if (view.names_primary && node.in_ring && !node.joining)
+            view.replicas.push_back(shown);
     }
     // node-redis forgets the Sentinels that are flagged as disconnected. If this node is the one that is cut
     // off, the client would be left with no other to ask.
@@ -73,8 +89,8 @@ SentinelView NodeSentinel::view() const {
     SentinelView view;
     if (const ClusterView* const cluster = node_.cluster()) {
         const ClusterPicture picture = cluster->picture();
-        view =
-            sentinel_view_of(picture, reaches_quorum(picture, node_.config().live), node_.clock().wall_ms());
+        view = sentinel_view_of(picture, reaches_quorum(picture, node_.config().live),
+                                names_nodes_by_hostname(node_.config()), node_.clock().wall_ms());
     } else {
         view = single_server_view(node_, run_id_);
     }

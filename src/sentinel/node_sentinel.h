@@ -26,6 +26,7 @@ class NodeSentinel final : public SentinelHost {
 };
 
 /// All of the view but `master_name`. `now_ms`: wall clock.
-SentinelView sentinel_view_of(const ClusterPicture& picture, bool has_quorum, int64_t now_ms);
+SentinelView sentinel_view_of(const ClusterPicture& picture, bool has_quorum, bool by_hostname,
+                              int64_t now_ms);
 
 }  // namespace torc

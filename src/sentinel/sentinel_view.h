@@ -30,8 +30,10 @@ struct SentinelView {
     std::string own_id;
     uint64_t epoch = 0;
     /// False while this node reaches no quorum, belongs to no ring, or is a single server under REPLICAOF.
-    /// `primary` is then this node, marked as down, and there are no replicas.
+    /// The primary and the replicas are then marked as down.
     bool knows_primary = false;
+    /// False without a ring and under REPLICAOF. `primary` is then this node, and there are no replicas.
+    bool names_primary = false;
     SentinelNode primary;
     std::vector<SentinelNode> replicas;
     std::vector<SentinelNode> other_sentinels;

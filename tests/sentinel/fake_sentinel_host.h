@@ -19,6 +19,7 @@ inline SentinelView three_sentinel_nodes() {
             .own_id = "id2",
             .epoch = 5,
             .knows_primary = true,
+            .names_primary = true,
             .primary = node(1),
             .replicas = {node(2), node(3)},
             .other_sentinels = {node(1), node(3)}};
@@ -28,9 +29,8 @@ inline SentinelView three_sentinel_nodes() {
 inline SentinelView cut_off_sentinel_node() {
     SentinelView view = three_sentinel_nodes();
     view.knows_primary = false;
-    view.primary = view.replicas.front();
     view.primary.is_down = true;
-    view.replicas.clear();
+    for (SentinelNode& replica : view.replicas) replica.is_down = true;
     return view;
 }
 

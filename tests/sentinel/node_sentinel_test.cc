@@ -26,7 +26,9 @@ class NodeSentinelTest : public ::testing::Test {
         settings_.read_consistency = static_cast<int>(reads);
         settings_.write_consistency = static_cast<int>(writes);
     }
-    SentinelView view() const { return sentinel_view_of(picture_, reaches_quorum(picture_, settings_), 0); }
+    SentinelView view(bool by_hostname = false) const {
+        return sentinel_view_of(picture_, reaches_quorum(picture_, settings_), by_hostname, 0);
+    }
 
     ClusterPicture picture_;
     LiveSettings settings_;
@@ -53,7 +55,35 @@ TEST_F(NodeSentinelTest, ThePrimaryIsNamedWhileMostSlotsHaveAQuorum) {
     node(3).liveness = node(4).liveness = Liveness::alive;
     picture_.ranges.front().owners = {2, 1};
     EXPECT_FALSE(view().knows_primary);
-    EXPECT_TRUE(view().primary.is_self && view().primary.is_down && view().replicas.empty());
+    const SentinelView seen = view();
+    EXPECT_TRUE(seen.names_primary && seen.primary.is_down);
+    ASSERT_EQ(seen.replicas.size(), 4u);
+    for (const SentinelNode& replica : seen.replicas) EXPECT_TRUE(replica.is_down);
+}
+
+TEST_F(NodeSentinelTest, ANodeThatIsCutOffNamesThePrimaryOfTheOtherSide) {
+    picture_.primary = 1;
+    picture_.ranges = {{{0, 16383}, {1, 2, 3, 4, 5}}};
+    for (NodeId id = 2; id <= 5; ++id) {
+        node(id).is_unresponsive = true;
+        node(id).last_heard_ms = 60'000 + static_cast<int64_t>(id);
+    }
+    EXPECT_EQ(view().primary.id, node_name(2));
+    node(2).is_unresponsive = false;  // it is on this side
+    EXPECT_EQ(view().primary.id, node_name(3));
+    node(3).last_heard_ms = 1000;  // it died before the partition
+    EXPECT_EQ(view().primary.id, node_name(4));
+}
+
+TEST_F(NodeSentinelTest, HostNamesAreUsedIfPreferredAndKnown) {
+    node(2).client.host = "10.0.0.2";
+    node(2).hostname = "two.example";
+    node(3).client.host = "10.0.0.3";
+    EXPECT_EQ(view().primary.host, "10.0.0.2");
+    const SentinelView seen = view(/*by_hostname=*/true);
+    EXPECT_EQ(seen.primary.host, "two.example");
+    EXPECT_EQ(seen.other_sentinels[0].host, "two.example");
+    EXPECT_EQ(seen.replicas[1].host, "10.0.0.3");
 }
 
 TEST_F(NodeSentinelTest, ReplicasWhoseLogsFailMakeNoQuorum) {
@@ -94,7 +124,7 @@ TEST_F(NodeSentinelTest, WeakerLevelsNeedFewerNodes) {
 
 TEST_F(NodeSentinelTest, ANodeWithoutARingNamesNobody) {
     picture_ = {};
-    EXPECT_FALSE(view().knows_primary);
+    EXPECT_FALSE(view().knows_primary || view().names_primary);
 }
 
 }  // namespace

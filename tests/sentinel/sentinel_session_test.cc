@@ -61,15 +61,17 @@ TEST_F(SentinelSessionTest, AKilledPrimaryIsFlaggedBeforeItIsDeclaredDown) {
     EXPECT_THAT(ask("SENTINEL MASTER jobs"), HasSubstr("\r\nmaster,disconnected\r\n"));
 }
 
-TEST_F(SentinelSessionTest, WithoutAQuorumEachLibraryIsSentOn) {
+TEST_F(SentinelSessionTest, WithoutAQuorumThePrimaryIsNamedButFlagged) {
     host_.shown = cut_off_sentinel_node();
-    EXPECT_EQ(ask("SENTINEL GET-MASTER-ADDR-BY-NAME jobs"), "*-1\r\n");
+    EXPECT_EQ(ask("SENTINEL GET-MASTER-ADDR-BY-NAME jobs"), "*2\r\n$8\r\n10.0.0.1\r\n$4\r\n7001\r\n");
     EXPECT_THAT(ask("SENTINEL MASTERS"), HasSubstr("s_down,master"));
-    EXPECT_EQ(ask("SENTINEL REPLICAS jobs"), "*0\r\n");
+    EXPECT_THAT(ask("SENTINEL REPLICAS jobs"), HasSubstr("s_down,slave"));
     for (const std::string word : {"MASTER", "CKQUORUM", "FAILOVER"})
         EXPECT_THAT(ask("SENTINEL " + word + " jobs"), StartsWith("-NOQUORUM"));
     EXPECT_THAT(ask("INFO"), HasSubstr("status=sdown"));
     EXPECT_EQ(host_.failovers, 0);
+    host_.shown.names_primary = false;
+    EXPECT_EQ(ask("SENTINEL GET-MASTER-ADDR-BY-NAME jobs"), "*-1\r\n");
 }
 
 TEST_F(SentinelSessionTest, ThePasswordGuardsAllButTheLogin) {

@@ -1,8 +1,7 @@
 #include "commands/cluster/shown_role.h"
 
-#include <algorithm>
-
 #include "commands/cluster/cluster_info.h"
+#include "commands/cluster/named_primary.h"
 #include "commands/cluster/quorum_reach.h"
 
 namespace torc {
@@ -13,13 +12,10 @@ std::optional<FollowFacts> shown_primary(NodeView& node) {
     const ClusterPicture picture = node.cluster()->picture();
     const bool has_quorum = reaches_quorum(picture, node.config().live);
     if (has_quorum && picture.may_be_named_primary) return std::nullopt;
-    // A node that is cut off takes itself for the primary, and can only guess at the real one.
-    const auto primary = std::ranges::find_if(picture.nodes, [&](const ClusterNode& other) {
-        return other.id != picture.self && other.in_ring && (other.id == picture.primary || !has_quorum);
-    });
-    if (primary == picture.nodes.end()) return std::nullopt;
+    const ClusterNode* const primary = named_primary(picture, has_quorum);
+    if (primary == nullptr || primary->id == picture.self) return std::nullopt;
     FollowFacts facts;
-    facts.host = primary->client.host;
+    facts.host = named_host(*primary, names_nodes_by_hostname(node.config()));
     facts.port = primary->client.port;
     facts.stage = has_quorum ? FollowFacts::Stage::connected : FollowFacts::Stage::connect;
     facts.offset = kClusterReplicationOffset;

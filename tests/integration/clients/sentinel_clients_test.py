@@ -113,7 +113,7 @@ class SentinelClients(unittest.TestCase):
         with Network() as network, self.writing(network) as primary:
             network.cut([primary.place])
             self.writers.wait_for_progress("during the partition")
-            self.assertIsNone(self.cluster.named_by(primary))
+            self.cluster.agreed_primary(other_than=primary)  # the node that is cut off names it too
             network.heal()
 
     def test_unplugged(self):

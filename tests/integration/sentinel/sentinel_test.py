@@ -120,14 +120,15 @@ class OnACluster(SentinelCase):
 
     def test_a_node_without_a_quorum_says_so(self):
         cluster, http_port = self.new_cluster(), free_port()
-        survivor, other = cluster.add("--http-port", str(http_port)), cluster.add()
+        survivor, other = cluster.add("--http-port", str(http_port)), cluster.add("--cluster-announce-hostname", "two")
         cluster.wait_settled()
 
         def state():
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", http_port, timeout=20)) as web:
                 web.request("GET", "/ready")
                 ready = web.getresponse().read().decode().split(":")[0].strip()
-            return ready, survivor.call("CLUSTER", "INFO").split()[0], cluster.named_by(survivor) is not None
+            flags = as_map(cluster.ask(survivor, "SENTINEL", "MASTERS")[0])["flags"]
+            return ready, survivor.call("CLUSTER", "INFO").split()[0], b"s_down" not in flags
 
         wait_for("it is ready", lambda: state() == ("ready", b"cluster_state:ok", True))
         with survivor.client(timeout=60) as application, survivor.client() as operator:
@@ -137,6 +138,10 @@ class OnACluster(SentinelCase):
             with self.assertRaisesRegex(Gone, "closed"):
                 application.read()
             self.assertEqual(operator.call("ROLE")[0], b"slave")
+        self.assertIs(cluster.named_by(survivor), other)
+        survivor.call("CONFIG", "SET", "cluster-preferred-endpoint-type", "hostname")
+        self.assertEqual(cluster.ask(survivor, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[0], b"two")
+        self.assertEqual(survivor.call("ROLE")[1], b"two")
         self.assertEqual(cluster.ask(survivor, "SENTINEL", "FAILOVER", "mymaster").code, "NOQUORUM")
         survivor.call("CONFIG", "SET", "read-consistency", "one", "write-consistency", "one")
         self.assertEqual(state()[1:], (b"cluster_state:ok", True))
@@ -153,6 +158,9 @@ class OnOneServer(SentinelCase):
         question = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "jobs")
         self.assertEqual(ask(address, *question).code, "NOAUTH")
         self.assertEqual(ask(address, *question, password="first"), [b"127.0.0.1", b"%d" % node.port])
+        for kind, host, port in (("replica", b"127.0.0.8", b"8"), ("cluster", b"127.0.0.9", b"9")):
+            node.call("CONFIG", "SET", f"{kind}-announce-ip", host, f"{kind}-announce-port", port)
+            self.assertEqual(ask(address, *question, password="first"), [host, port])
         node.call("CONFIG", "SET", "sentinel-password", "second")
         self.assertEqual(ask(address, "AUTH", "first").code, "WRONGPASS")
         self.assertEqual(ask(address, "SENTINEL", "FAILOVER", "jobs", password="second").code, "NOGOODSLAVE")
