@@ -180,7 +180,8 @@ torc_library(import DEPENDS torc_rdb torc_client torc_cluster)
 torc_library(tools/backup DEPENDS torc_engine torc_cluster torc_import)
 torc_library(tools/restore DEPENDS torc_backup torc_export)
 torc_library(tools/scaling DEPENDS torc_base)
-torc_library(http DEPENDS torc_commands OpenSSL::Crypto)
+torc_library(health DEPENDS torc_resp)
+torc_library(http DEPENDS torc_commands torc_health OpenSSL::Crypto)
 # The admin page's files become string literals.
 set(page_rows "")
 foreach(row "/=index.html=text/html" "/page.css=page.css=text/css" "/page.js=page.js=text/javascript"
@@ -229,7 +230,7 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/src/main.cc)
 endif()
 file(GLOB tool_sources CONFIGURE_DEPENDS src/tools/*.cc)
 add_executable(torc ${tool_sources})
-target_link_libraries(torc PRIVATE torc_restore torc_scaling torc_verify)
+target_link_libraries(torc PRIVATE torc_health torc_restore torc_scaling torc_verify)
 target_precompile_headers(torc REUSE_FROM torc_base)
 
 add_executable(vopr src/sim/vopr.cc)

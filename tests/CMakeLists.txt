@@ -57,7 +57,7 @@ target_precompile_headers(test_pch PRIVATE <gtest/gtest.h> <gmock/gmock.h> <algo
 add_library(fixed_seed OBJECT fixed_seed.cc)
 target_link_libraries(fixed_seed PRIVATE torc_base GTest::gmock GTest::gtest_main)
 
-foreach(folder base tls resp client types rdb import export tools verify script engine cluster consensus repl commands stats http sentinel bus keyspace control node sim server scenarios)
+foreach(folder base tls resp client types rdb import export tools verify script engine cluster consensus repl commands stats health http sentinel bus keyspace control node sim server scenarios)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cc)
   if(NOT sources)
     continue()

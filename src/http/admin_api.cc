@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "health/diagnosis.h"
 #include "http/reply_json.h"
 #include "resp/number.h"
 
@@ -64,6 +65,24 @@ HttpOutcome ask_all(std::vector<std::pair<std::string, Words>> named) {
 HttpOutcome overview(const Form&) {
     return ask_all(
         {{"ring", {"TORC.RING"}}, {"members", {"TORC.MEMBERS"}}, {"shards", {"CLUSTER", "SHARDS"}}});
+}
+
+HttpOutcome ask_members(const std::vector<std::string>& first_replies) {
+    auto survey = Survey::begin(first_replies);
+    if (!survey) return refusal(first_replies[0], json_string(survey.error().message));
+    if (survey->to_ask.empty()) return json_answer(diagnose(*survey).as_json());
+    HttpCommands batch;
+    for (const size_t index : survey->to_ask) batch.commands.push_back(survey->nodes[index].question());
+    batch.finish = [asked =
+                        std::move(*survey)](const std::vector<std::string>& replies) mutable -> HttpOutcome {
+        for (size_t i = 0; i < replies.size(); ++i) asked.nodes[asked.to_ask[i]].take_answer(replies[i]);
+        return json_answer(diagnose(asked).as_json());
+    };
+    return batch;
+}
+
+HttpOutcome doctor(const Form&) {
+    return HttpCommands{Survey::first_questions(), ask_members};
 }
 
 Words on_node(const std::string& id, Words command) {
@@ -173,15 +192,11 @@ HttpOutcome keys(const Form& form) {
 }
 
 constexpr ApiCall kCalls[] = {
-    {"GET", "/api/overview", overview},
-    {"GET", "/api/node", node},
-    {"GET", "/api/keys", keys},
-    {"GET", "/api/plan", plan},
-    {"POST", "/api/drain", drain},
-    {"POST", "/api/meet", meet},
-    {"POST", "/api/forget", forget},
-    {"GET", "/api/hot-keys", hot_keys},
-    {"POST", "/api/track-hot-keys", track_hot_keys},
+    {"GET", "/api/overview", overview}, {"GET", "/api/doctor", doctor},
+    {"GET", "/api/node", node},         {"GET", "/api/keys", keys},
+    {"GET", "/api/plan", plan},         {"POST", "/api/drain", drain},
+    {"POST", "/api/meet", meet},        {"POST", "/api/forget", forget},
+    {"GET", "/api/hot-keys", hot_keys}, {"POST", "/api/track-hot-keys", track_hot_keys},
 };
 
 }  // namespace

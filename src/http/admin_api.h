@@ -1,6 +1,7 @@
 // The JSON API of the admin page. Each call runs commands with the rights of the signed-in user.
 //
 //   GET  /api/overview                             the ring, its members and their slots
+//   GET  /api/doctor                               the report of `torc doctor --json`
 //   GET  /api/node?id=                             a node's INFO, last hour and slow log; default: this node
 //   GET  /api/keys?db=&cursor=                     the largest keys of one SCAN step, and the next cursor
 //   GET  /api/hot-keys?id=                         a node's HOTKEYS GET

@@ -4,7 +4,7 @@
 
 #include <cmath>
 
-#include "http/readable.h"
+#include "base/text/readable.h"
 
 namespace torc {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "http/readable.h"
+#include "base/text/readable.h"
 #include "resp/number.h"
 #include "resp/reply_reader.h"
 

@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "base/text/readable.h"
 #include "client/command_pipe.h"
 
 namespace torc {
@@ -69,8 +70,11 @@ Result<CommandPipe> connect_as(const std::string& user, const ServerAddress& add
     const auto reply = password == nullptr ? pipe.ask({"PING"}) : pipe.ask(Login{user, password}.command());
     if (!reply) return fail(ErrorKind::io, address.host_and_port + ": " + reply.error().message);
     if (!reply->starts_with(password == nullptr ? "-NOAUTH" : "-")) return pipe;
+    // This reply quotes the command's arguments.
+    if (reply->starts_with("-ERR unknown command"))
+        return fail(ErrorKind::refused, address.host_and_port + ": the server has no AUTH command");
     return fail(ErrorKind::refused, fmt::format("{}: {} The password is taken from REDISCLI_AUTH",
-                                                address.host_and_port, error_text_of(*reply)));
+                                                address.host_and_port, readable(error_text_of(*reply))));
 }
 
 }  // namespace torc

@@ -24,6 +24,7 @@ int run_backup(const std::vector<std::string>& arguments);
 int run_capacity(const std::vector<std::string>& arguments);
 int run_check(const std::vector<std::string>& arguments);
 int run_deletions(const std::vector<std::string>& arguments);
+int run_doctor(const std::vector<std::string>& arguments);
 int run_drain(const std::vector<std::string>& arguments);
 int run_dump(const std::vector<std::string>& arguments);
 int run_export(const std::vector<std::string>& arguments);

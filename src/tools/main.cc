@@ -11,8 +11,11 @@
 namespace {
 
 constexpr const char* kHelp = R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
-backs up and restores running servers, and sizes, scales and verifies clusters.
+diagnoses, backs up and restores running servers, and sizes, scales and verifies clusters.
 
+  torc doctor [HOST:PORT] [--user NAME] [--strict] [--ignore CHECK]... [--timeout 3] [--json]
+                           say whether a server or cluster would survive the loss of a node now, and list what is wrong,
+                           with remedies. It exits with 1 on a critical finding, and with --strict on any finding
   torc check DIR           verify every byte; name each damaged record by file and offset
   torc check --repair DIR  check, then keep every intact record and set damaged files aside (nothing is deleted)
   torc dump DIR            print all records as text, one per line; keys and values are cut at 64 bytes
@@ -59,7 +62,7 @@ backs up and restores running servers, and sizes, scales and verifies clusters.
   torc --help              print this text
   torc --version           print the version
 
-Exit codes: 0 success; 1 the directory is damaged, some data was left out, or verify found a violation;
+Exit codes: 0 success; 1 the directory is damaged, some data was left out, or doctor or verify found a fault;
 2 the command failed.
 )";
 
@@ -79,6 +82,7 @@ int main(int argc, char** argv) try {
     if (command == "capacity") return torc::run_capacity(arguments);
     if (command == "check") return torc::run_check(arguments);
     if (command == "deletions") return torc::run_deletions(arguments);
+    if (command == "doctor") return torc::run_doctor(arguments);
     if (command == "drain") return torc::run_drain(arguments);
     if (command == "dump") return torc::run_dump(arguments);
     if (command == "export") return torc::run_export(arguments);

@@ -36,7 +36,8 @@ const std::map<std::string, Folders> kMayInclude = {
     {"repl", {"base", "resp", "types", "engine", "cluster"}},
     {"commands", {"base", "resp", "types", "rdb", "cluster"}},
     {"stats", {"base", "commands"}},
-    {"http", {"base", "resp", "cluster", "commands"}},
+    {"health", {"base", "resp"}},
+    {"http", {"base", "resp", "cluster", "commands", "health"}},
     {"sentinel", {"base", "resp", "cluster", "commands"}},
     {"bus", {"base", "cluster", "repl"}},
     {"keyspace", {"base", "resp", "types", "cluster", "consensus", "commands", "engine", "repl", "bus"}},
@@ -47,7 +48,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"verify", {"base", "resp"}},
     {"sim", {"base", "resp", "verify", "cluster", "consensus", "commands", "engine", "repl", "bus", "keyspace", "control", "node"}},
     {"server", {"base", "resp", "cluster", "commands", "http", "sentinel", "bus", "node", "rdb", "client", "import", "export", "tls"}},
-    {"tools", {"base", "resp", "tls", "client", "types", "engine", "cluster", "consensus", "repl", "keyspace", "rdb", "import", "export", "verify"}},
+    {"tools", {"base", "resp", "tls", "client", "types", "engine", "cluster", "consensus", "repl", "keyspace", "rdb", "import", "export", "verify", "health"}},
     {"main", {"base", "server"}},
 };
 

@@ -190,6 +190,7 @@ torc_test(FULL NAME compat.sentinel_clients_all LABELS compat TIMEOUT 900 COMMAN
 
 # ---- operations: monitoring, packages and scaling
 torc_test(NAME process.monitoring LABELS process TIMEOUT 400 COMMAND ${python} ${here}/operations/monitoring_test.py ${server})
+torc_test(NAME process.doctor LABELS process TIMEOUT 300 COMMAND ${python} ${here}/operations/doctor_test.py ${server} ${tool})
 torc_test(FULL NAME process.admin_commands LABELS process TIMEOUT 300 COMMAND ${python} ${here}/operations/admin_commands_test.py ${server})
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND ${python} ${here}/operations/package_test.py ${CMAKE_BINARY_DIR})
 torc_test(FULL NAME process.profiled_package LABELS process TIMEOUT 5400 COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && scripts/package && ${python} tests/integration/operations/package_test.py \"$PWD/build/profiled\"")

@@ -1,6 +1,6 @@
 // INFO: the node's facts in Redis' sections and field names, which monitoring tools parse by name. Fields of
 // features that Torc doesn't have yet are there with the value that Redis shows when they're unused, so that
-// nobody's parser stumbles. The sections torc, linearizable and groups are ours.
+// nobody's parser stumbles. The sections torc, linearizable, groups and doctor are ours.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -19,6 +19,7 @@
 #include "commands/followers.h"
 #include "commands/following.h"
 #include "commands/server/built_in_modules.h"
+#include "commands/server/info_doctor.h"
 #include "commands/server/info_text.h"
 #include "commands/usage_view.h"
 #include "commands/node_view.h"
@@ -468,6 +469,10 @@ void linearizable(const InfoSource& from, InfoText& out) {
     if (ClusterView* const view = from.node.cluster()) write_linearizable_section(view->consensus(), out);
 }
 
+void doctor(const InfoSource& from, InfoText& out) {
+    write_doctor_section(from.node, out);
+}
+
 void groups(const InfoSource& from, InfoText& out) {
     if (ClusterView* const view = from.node.cluster()) write_groups_section(view->consensus(), out);
 }
@@ -506,6 +511,7 @@ constexpr Section kSections[] = {
     {"cluster", true, true, cluster},
     {"linearizable", true, true, linearizable},
     {"groups", false, false, groups},
+    {"doctor", false, false, doctor},
     {"keyspace", true, true, keyspace},
 };
 

@@ -34,6 +34,13 @@ const keysOf = (info) => databasesOf(info).reduce((sum, db) => sum + Number(info
 // A node of an older release has no such field.
 const tableBytesOf = (info) => Number(info.table_bytes ?? 0);
 
+/** The share of lookups on these nodes that found their key. */
+function hitRate(infos) {
+  const sum = (field) => infos.reduce((total, info) => total + Number(info[field] ?? 0), 0);
+  const lookups = sum("keyspace_hits") + sum("keyspace_misses");
+  return lookups ? `${(100 * sum("keyspace_hits") / lookups).toFixed(1)} % of ${count(lookups)} lookups` : "no lookups";
+}
+
 function gauge(used, whole) {
   return element("meter", { min: 0, max: Math.max(whole, 1), value: used, high: whole * 0.85, optimum: 0 });
 }
@@ -47,6 +54,7 @@ function figures(info, history) {
     ["Commands", `${count(info.instantaneous_ops_per_sec)} per second`],
     ["Clients", count(info.connected_clients)],
     ["Keys", count(keysOf(info))],
+    ["Hit rate", hitRate([info])],
     ["Memory", `${bytes(info.used_memory)} of ${bytes(limit)}`, gauge(Number(info.used_memory), limit)],
     ["Disk", `${bytes(stored)}, ${bytes(info.disk_free_bytes)} free`, gauge(stored, disk)]];
   if (tableBytesOf(info) > 0) rows.push(["Tables", `${count(info.table_keys)} keys in ${bytes(info.table_bytes)}`]);
@@ -100,7 +108,8 @@ function showWork(ring, members, nodes) {
   if (ring.move) {
     const name = cluster.names.get(ring.move.node) ?? "A new node";
     const does = { join: "is joining", leave: "is leaving", replace: "is replacing a node" }[ring.move.kind];
-    lines.push(`${name} ${does}: ${ring.move["shards-done"]} of ${ring.move["shards-total"]} shards moved, ` +
+    const what = ring.move.kind === "replication-factor" ? "The replication factor is changing" : `${name} ${does}`;
+    lines.push(`${what}: ${ring.move["shards-done"]} of ${ring.move["shards-total"]} shards moved, ` +
       `${ring.move.seconds} seconds so far.`);
   }
   for (const { node, info } of nodes) {
@@ -193,6 +202,7 @@ async function refresh() {
   if (shown.length !== list.children.length || shown.some((card, i) => card !== list.children[i])) list.replaceChildren(...shown);
   for (const part of ["add", "legend", "work"]) place(part).hidden = !ring;
   if (ring) showWork(ring, nodes, live);
+  place("hit-rate").textContent = `Hit rate since the start: ${hitRate(live.map(({ info }) => info))}.`;
   showGroups(live);
   showSlow(answered);
   showState(nodes);
@@ -265,9 +275,29 @@ async function watch() {
   setTimeout(watch, EVERY_MS);
 }
 
+function showHealth({ survives, verdict, findings }) {
+  place("verdict").className = survives === null ? "warn" : survives ? "good" : "bad";
+  place("verdict").textContent = verdict;
+  place("findings").replaceChildren(...findings.map(({ severity, problem, nodes, remedy }) => element("li", {},
+    element("strong", { className: severity === "critical" ? "bad" : "warn" }, `${severity}: `), problem,
+    element("div", { className: "hint" }, nodes.length ? `On ${nodes.join(", ")}. ` : "", remedy))));
+}
+
+/** It has its own loop, since it may wait for a frozen node. An unchanged report stays, so that it can be copied. */
+async function watchHealth(shown = "") {
+  if (!document.hidden) {
+    const report = await ask("/api/doctor")
+      .catch((error) => ({ survives: null, verdict: `The check failed: ${error.message}`, findings: [] }));
+    if (JSON.stringify(report) !== shown) showHealth(report);
+    shown = JSON.stringify(report);
+  }
+  setTimeout(watchHealth, EVERY_MS, shown);
+}
+
 place("add").onclick = () => add(cluster);
 place("each-group").onchange = () => refresh().catch(() => {});
 place("find-keys").onclick = findKeys;
 place("find-hot").onclick = findHotKeys;
 whenDone(() => refresh().catch(() => {}));
 watch();
+watchHealth();

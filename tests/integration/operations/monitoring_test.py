@@ -155,6 +155,11 @@ class Monitoring(unittest.TestCase):
             wait_for("it tracks hot keys", lambda node=node: node.call("HOTKEYS", "GET"))
         first.call("SET", HOSTILE[0], "<b>bold</b>")
         browser.wait_for("document.querySelectorAll('#hot tbody tr').length === 2")
+        first.call("CONFIG", "SET", "key-policy", "<b>bold</b> siblings=lww")
+        first.call("GET", HOSTILE[0])
+        browser.wait_for("document.getElementById('verdict').innerText.includes('would survive the loss of any')")
+        browser.wait_for("document.getElementById('findings').innerText.includes('<b>bold</b>')")
+        browser.wait_for("document.getElementById('hit-rate').innerText.includes('% of')")
         # Clients' text is text, wherever it shows.
         self.assertIn(HOSTILE[0], browser.run("document.getElementById('hot').innerText"))
         shown = browser.run("document.getElementById('keys').innerText")

@@ -1,4 +1,4 @@
-#include "http/readable.h"
+#include "base/text/readable.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,59 @@
+#include "commands/server/info_doctor.h"
+
+#include "base/config/config.h"
+#include "base/text/readable.h"
+#include "commands/acl/user_table.h"
+#include "commands/cluster_view.h"
+
+namespace torc {
+namespace {
+
+/// If these differ between members, a client's results depend on its node, or change with a failover.
+constexpr std::string_view kDirectivesToSetAlike[] = {"appendfsync",
+                                                      "appendonly",
+                                                      "busy-reply-threshold",
+                                                      "cluster-keyspace-scope",
+                                                      "cluster-preferred-endpoint-type",
+                                                      "cluster-redirect",
+                                                      "cluster-request-timeout",
+                                                      "databases",
+                                                      "early-reaping",
+                                                      "key-policy",
+                                                      "log-retention",
+                                                      "max-entry-size",
+                                                      "max-reply-size",
+                                                      "max-siblings",
+                                                      "maxmemory",
+                                                      "maxmemory-policy",
+                                                      "notify-keyspace-events",
+                                                      "proto-max-bulk-len",
+                                                      "read-consistency",
+                                                      "sentinel-master-name",
+                                                      "sibling-policy",
+                                                      "sloppy-quorum",
+                                                      "tombstone-horizon",
+                                                      "tombstone-limit",
+                                                      "write-consistency"};
+/// Their numbers may differ.
+constexpr std::string_view kPortsToOpenAlike[] = {"cluster-client-port", "sentinel-port", "tls-port"};
+
+}  // namespace
+
+void write_doctor_section(NodeView& node, InfoText& out) {
+    out.section("Doctor");
+    const auto user = node.users().find(kDefaultUser);
+    out.field("password_required", !user->is_on() || !user->needs_no_password());
+    const Config& config = node.config();
+    out.field("memory_only", config.text("appendonly") == "no" && config.text("save").empty());
+    if (node.cluster() == nullptr) return;
+    const ClusterPicture picture = node.cluster()->picture();
+    const ClusterNode* const self = picture.node(picture.self);
+    out.field("log_failing", self != nullptr && self->has_failing_log);
+    for (const std::string_view name : kDirectivesToSetAlike)
+        out.field(fmt::format("setting_{}", name), readable(config.text(name)));
+    for (const std::string_view name : kPortsToOpenAlike)
+        out.field(fmt::format("setting_{}", name),
+                  std::string_view(config.text(name) == "0" ? "unset" : "set"));
+}
+
+}  // namespace torc

@@ -1,0 +1,101 @@
+#include "health/cluster_checks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <set>
+
+namespace torc {
+namespace {
+
+using AddressesByValue = std::map<std::string, std::set<std::string>>;
+
+std::string values_in_words(const AddressesByValue& values) {
+    std::vector<std::string> parts;
+    parts.reserve(values.size());
+    for (const auto& [value, addresses] : values)
+        parts.push_back(fmt::format("\"{}\" on {}", value, fmt::join(addresses, ", ")));
+    return fmt::format("{}", fmt::join(parts, "; "));
+}
+
+void check_versions(const Survey& survey, HealthFindings& findings) {
+    AddressesByValue versions;
+    for (const SurveyedNode& node : survey.nodes)
+        if (node.has("torc_version"))
+            versions[node.text("torc_version") + " " + node.text("redis_git_sha1")].insert(node.address);
+    if (versions.size() > 1)
+        findings.add(Severity::warning, HealthCheck::versions,
+                     fmt::format("The versions differ: {}.", values_in_words(versions)),
+                     "Finish the upgrade, one node at a time.");
+}
+
+void check_settings(const Survey& survey, HealthFindings& findings) {
+    constexpr std::string_view kPrefix = "setting_";
+    std::map<std::string, AddressesByValue> settings;
+    for (const SurveyedNode& node : survey.nodes)
+        for (const auto& [field, value] : node.info)
+            if (field.starts_with(kPrefix))
+                settings[field.substr(kPrefix.size())][value].insert(node.address);
+    for (const auto& [name, values] : settings)
+        if (values.size() > 1)
+            findings.add(Severity::warning, HealthCheck::settings,
+                         fmt::format("{} differs: {}.", name, values_in_words(values)),
+                         "Set it alike on all nodes, also in their configuration files.");
+    if (settings["sentinel-port"].contains("set") && !survey.has_one_coordinator)
+        findings.add(Severity::warning, HealthCheck::settings,
+                     "Sentinel clients expect one primary, but all nodes coordinate.",
+                     "Send TORC.RING COORDINATORS ONE. It takes effect when every node holds every key.");
+}
+
+void check_clocks(const Survey& survey, HealthFindings& findings) {
+    constexpr double kMaxOffsetMs = 500, kMaxSkewMs = 1000;
+    std::vector<double> offsets;
+    double skew_ms = 0;
+    for (const SurveyedNode& node : survey.nodes) {
+        if (node.clock_offset_ms) offsets.push_back(*node.clock_offset_ms);
+        skew_ms = std::max(skew_ms, std::abs(node.number("clock_skew_ms")));
+    }
+    std::ranges::sort(offsets);
+    for (const SurveyedNode& node : survey.nodes) {
+        // The offsets refer to the first node, whose own clock may be the wrong one.
+        const double ahead_ms =
+            node.clock_offset_ms ? *node.clock_offset_ms - offsets[offsets.size() / 2] : 0;
+        if (std::abs(ahead_ms) > kMaxOffsetMs)
+            findings.add(Severity::warning, HealthCheck::clocks,
+                         fmt::format("The machine's clock is {:.1f} s {} the others.",
+                                     std::abs(ahead_ms) / 1000, ahead_ms > 0 ? "ahead of" : "behind"),
+                         "Run NTP on all machines.", node.address);
+    }
+    if (skew_ms > kMaxSkewMs)
+        findings.add(
+            Severity::warning, HealthCheck::clocks,
+            fmt::format("The cluster time, by which keys expire, is {:.1f} s off the machines' clocks.",
+                        skew_ms / 1000),
+            "Correct the clocks. If they are right, send TORC.RING SYNC-CLOCK.");
+}
+
+void check_placement(const Survey& survey, HealthFindings& findings) {
+    AddressesByValue hosts;
+    for (const SurveyedNode& node : survey.nodes)
+        if (node.holds_keys) hosts[node.address.substr(0, node.address.rfind(':'))].insert(node.address);
+    for (const auto& [host, addresses] : hosts)
+        if (addresses.size() > 1)
+            findings.add(
+                Severity::warning, HealthCheck::placement,
+                fmt::format("{} nodes share the host {}, and may fail together.", addresses.size(), host),
+                "Give each node its own machine.");
+    if (survey.is_moving)
+        findings.add(Severity::warning, HealthCheck::placement, "The ring is changing.",
+                     "Wait until TORC.RING shows no move before you stop a node.");
+}
+
+}  // namespace
+
+void check_cluster(const Survey& survey, HealthFindings& findings) {
+    for (const auto check : {check_versions, check_settings, check_clocks, check_placement})
+        check(survey, findings);
+}
+
+}  // namespace torc

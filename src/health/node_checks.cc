@@ -1,0 +1,125 @@
+#include "health/node_checks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace torc {
+namespace {
+
+constexpr double kMegabyte = 1 << 20;
+
+std::string size_in_words(double bytes) {
+    if (bytes >= 1024 * kMegabyte) return fmt::format("{:.1f} GB", bytes / 1024 / kMegabyte);
+    return fmt::format("{:.0f} MB", bytes / kMegabyte);
+}
+
+void check_disk(const SurveyedNode& node, HealthFindings& findings) {
+    if (node.has_failing_log())
+        findings.add(Severity::critical, HealthCheck::disk, "The log can't be written.",
+                     "Make room on the disk, or repair it. The server's log file names the error.",
+                     node.address);
+    if (node.text("aof_enabled") == "0")
+        findings.add(Severity::warning, HealthCheck::persistence,
+                     "With appendonly no, a crash loses acknowledged writes.",
+                     "Set appendonly yes, unless this is a cache.", node.address);
+    if (node.text("memory_only") == "1") return;
+    const double free = node.number("disk_free_bytes"),
+                 stored = node.number("log_bytes") + node.number("table_bytes");
+    if (node.has("disk_free_bytes") && free < std::max(0.15 * (free + stored), 256 * kMegabyte))
+        findings.add(Severity::warning, HealthCheck::disk,
+                     fmt::format("The disk has {} free beside {} of data.", size_in_words(free),
+                                 size_in_words(stored)),
+                     "Enlarge the disk or delete keys, because compaction needs room.", node.address);
+}
+
+void check_damage(const SurveyedNode& node, HealthFindings& findings) {
+    const bool is_member = node.has("node_id");
+    if (node.number("damaged_tables") + node.number("damaged_reads") + node.number("scrub_damaged_records") +
+            node.number("scrub_unreadable_ranges") ==
+        0)
+        return;
+    findings.add(
+        is_member ? Severity::warning : Severity::critical, HealthCheck::damage,
+        "The server has found damaged data since its start.",
+        is_member ? "Check the disk. The node restores the data from the other replicas."
+                  : "Check the disk. Then stop the server and run torc check --repair, or restore a backup.",
+        node.address);
+}
+
+void check_memory(const SurveyedNode& node, HealthFindings& findings) {
+    const double configured = node.number("maxmemory"), machine = node.number("total_system_memory");
+    // This is the bound on resident memory in docs/guide/memory.md.
+    if (configured > 0 && machine > 0 && 1.25 * configured + 30 * kMegabyte > machine)
+        findings.add(Severity::warning, HealthCheck::memory,
+                     fmt::format("With maxmemory at {}, the process can outgrow the machine's {}.",
+                                 size_in_words(configured), size_in_words(machine)),
+                     "Lower maxmemory to 70 % of the machine's memory.", node.address);
+    const double limit = std::max(configured, node.number("maxmemory_effective"));
+    const bool is_cache = configured > 0 && node.text("maxmemory_policy") != "noeviction";
+    if (limit == 0 || is_cache ||
+        node.number("used_memory") - node.number("mem_not_counted_for_evict") < 0.9 * limit)
+        return;
+    const bool has_log = node.text("memory_only") != "1";
+    findings.add(
+        has_log ? Severity::warning : Severity::critical, HealthCheck::memory,
+        fmt::format("Over 90 % of the memory limit of {} is used. At the limit, {}.", size_in_words(limit),
+                    has_log ? "values move to the disk and are slower to read" : "writes get -OOM"),
+        "Add memory and raise maxmemory, or delete keys.", node.address);
+}
+
+void check_clients(const SurveyedNode& node, HealthFindings& findings) {
+    if (node.number("connected_clients") > 0.9 * node.number("maxclients"))
+        findings.add(Severity::warning, HealthCheck::clients, "Over 90 % of maxclients are connected.",
+                     "Raise maxclients, or look for leaked connections with CLIENT LIST.", node.address);
+}
+
+void check_passwords(const SurveyedNode& node, HealthFindings& findings) {
+    if (!node.has("password_required"))
+        findings.add(Severity::unchecked, HealthCheck::settings,
+                     "This release doesn't report its settings, or whether it has a password. The verdict "
+                     "assumes the default levels.",
+                     "Upgrade the server.", node.address);
+    if (node.text("password_required") == "0")
+        findings.add(Severity::warning, HealthCheck::password, "Clients need no password.",
+                     "Set requirepass, or turn the ACL user default off.", node.address);
+}
+
+void check_backup(const SurveyedNode& node, HealthFindings& findings) {
+    if (node.text("rdb_last_bgsave_status") == "err")
+        findings.add(Severity::warning, HealthCheck::backup, "The last SAVE or BGSAVE failed.",
+                     "Fix the error that the server's log file names, and save again.", node.address);
+    if (!node.holds_keys) return;
+    if (!node.has("last_backup_age_seconds"))
+        findings.add(Severity::unchecked, HealthCheck::backup, "This release doesn't report its last backup.",
+                     "Upgrade the server.", node.address);
+    const double hours = node.number("last_backup_age_seconds") / 3600;
+    if (hours < 0 || hours > 26)
+        findings.add(Severity::warning, HealthCheck::backup,
+                     hours < 0 ? "torc backup has never copied the data."
+                               : fmt::format("The last torc backup is {:.0f} hours old.", hours),
+                     "Run torc backup DIR --from HOST:PORT on another machine, daily or with --follow.",
+                     node.address);
+}
+
+void check_links(const SurveyedNode& node, HealthFindings& findings) {
+    if (node.number("members_relayed") > 0)
+        findings.add(Severity::warning, HealthCheck::members,
+                     "The node reaches a member only through another node.",
+                     "Check the network and the firewalls between them. The node's log names the member.",
+                     node.address);
+    if (node.text("master_link_status") == "down" && !node.has("master_in_cluster"))
+        findings.add(Severity::warning, HealthCheck::members,
+                     "The server is not in sync with the primary that it replicates.",
+                     "Check the primary and masterauth, or send REPLICAOF NO ONE.", node.address);
+}
+
+}  // namespace
+
+void check_node(const SurveyedNode& node, HealthFindings& findings) {
+    for (const auto check :
+         {check_disk, check_damage, check_memory, check_clients, check_passwords, check_backup, check_links})
+        check(node, findings);
+}
+
+}  // namespace torc
