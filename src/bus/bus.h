@@ -25,6 +25,13 @@
 
 namespace torc {
 
+/// The progress of a link's large frames (bus/piece_stream.h), in both directions.
+struct TransferCounts {
+    uint64_t pieces = 0;  // received or acknowledged
+    uint64_t frames = 0;  // rises between two large frames of a run
+    uint64_t runs = 0;    // rises when no large frame is left
+};
+
 /// One connection to a peer. Belongs to the thread of the user it was announced to.
 class BusLink {
   public:
@@ -43,20 +50,24 @@ class BusLink {
     }
     /// This node's IP address, as the connection has it: what it may announce when nothing was configured.
     virtual std::string own_host() const { return {}; }
-    /// Queues one frame (its payload; at most kMaxFrame bytes) and has it sent soon.
+    /// Queues one frame and has it sent soon. It has at most kMaxFrame bytes, or on a worker's link as many as
+    /// bus/size_limits.h allows for version().
     virtual void send(std::string_view payload) = 0;
+    /// As send(), but it may take the buffer instead of copying it.
+    virtual void send_and_clear(std::string& payload) {
+        send(payload);
+        payload.clear();
+    }
     /// Bytes queued and not yet taken by the system.
     virtual size_t queued_bytes() const = 0;
+    /// The queued bytes that show a slow peer. A burst of large frames doesn't count.
+    virtual size_t backlog_bytes() const { return queued_bytes(); }
+    virtual TransferCounts transfers() const { return {}; }
     /// Breaks the link; on_link_down() follows, from the loop.
     virtual void reset() = 0;
 
     static constexpr size_t kMaxFrame = 64u << 20;
 };
-
-/// What a command may bring, or make of a value, so that a frame has room for it with all that is around.
-inline constexpr size_t kMostCommandBytes = 32u << 20;
-/// Of the weight (repl/paged/paged_cell.h) of a collection that travels whole: one that a command makes at once.
-inline constexpr size_t kMostCollectionBytes = 24u << 20;
 
 /// Who gets links and frames: a worker (data lane), or the control plane.
 class BusUser {

@@ -17,7 +17,6 @@ constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2, kReadMissi
 // In the byte of a merge's reason. Each flag announces a string, and the strings follow in this order.
 constexpr uint8_t kMergeHasSeen = 0x80, kMergeHasReceipt = 0x40, kMergeHasAuthor = 0x20;
 constexpr uint8_t kMergeFlags = kMergeHasSeen | kMergeHasReceipt | kMergeHasAuthor;
-constexpr size_t kLongest = 1u << 30;
 
 /// Writes a message's head now and its length at the end.
 class MessageScope {
@@ -64,7 +63,6 @@ void append_string(std::string& to, std::string_view bytes) {
 }
 std::string_view read_string(WireReader& reader) {
     const uint32_t size = reader.u32();
-    if (size > kLongest) reader.fail();
     return reader.ok() ? reader.raw(size) : std::string_view();
 }
 

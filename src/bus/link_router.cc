@@ -49,7 +49,7 @@ void LinkRouter::on_link_up(BusLink& direct) {
     finder_.on_answer(direct.peer());
     if (direct.dialled()) finder_.on_heard(direct.peer());
     if (slot.link != nullptr) return;
-    slot.link = std::make_unique<RoutedLink>(*user_, direct);
+    slot.link = std::make_unique<RoutedLink>(*user_, direct, options_.piece_bytes);
     user_->on_link_up(*slot.link);
 }
 
@@ -180,7 +180,7 @@ void LinkRouter::add_tunnel(BusLink& carrier, const RelayMessage& greeting) {
     if (carrier_to(relay) == nullptr) return;  // the link to the relay was itself tunnelled through the peer
     const auto on_reset = [this] { options_.post([this] { remove_where(&RoutedLink::is_reset); }); };
     Slot& slot = slots_[key];
-    slot.link = std::make_unique<RoutedLink>(*user_, carrier, greeting, on_reset);
+    slot.link = std::make_unique<RoutedLink>(*user_, carrier, greeting, options_.piece_bytes, on_reset);
     user_->on_link_up(*slot.link);
 }
 

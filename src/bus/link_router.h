@@ -33,6 +33,7 @@ class LinkRouter final : public BusUser, public BusDialer {
         BusDialer& dialer;                                // of direct links
         std::function<void(std::function<void()>)> post;  // as WorkerHost::post()
         uint64_t first_tunnel_id;                         // far from the ids of the node's earlier runs
+        size_t piece_bytes = PieceStream::kPieceBytes;
     };
 
     explicit LinkRouter(Options options);

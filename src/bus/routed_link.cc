@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/io/log.h"
+#include "bus/size_limits.h"
+
 namespace torc {
 namespace {
 
@@ -63,15 +66,16 @@ void Tunnel::move_output_to(BusLink& direct) {
     queued_bytes_ = front_sent_bytes_ = 0;
 }
 
-RoutedLink::RoutedLink(BusUser& user, BusLink& direct)
+RoutedLink::RoutedLink(BusUser& user, BusLink& direct, size_t piece_bytes)
     : user_(user),
       peer_(direct.peer()),
       is_dialled_(direct.dialled()),
       lane_(direct.lane()),
       version_(direct.version()),
+      pieces_(piece_bytes, [this](std::string_view frame) { transmit(frame); }),
       direct_(&direct) {}
 
-RoutedLink::RoutedLink(BusUser& user, BusLink& carrier, const RelayMessage& greeting,
+RoutedLink::RoutedLink(BusUser& user, BusLink& carrier, const RelayMessage& greeting, size_t piece_bytes,
                        std::function<void()> on_reset)
     : user_(user),
       peer_(greeting.from),
@@ -80,15 +84,37 @@ RoutedLink::RoutedLink(BusUser& user, BusLink& carrier, const RelayMessage& gree
       version_(std::min(greeting.version, kBusVersionMax)),
       tunnel_id_(greeting.id),
       on_reset_(std::move(on_reset)),
+      pieces_(piece_bytes, [this](std::string_view frame) { transmit(frame); }),
       tunnel_(std::make_unique<Tunnel>(carrier, greeting)) {}
 
-void RoutedLink::send(std::string_view payload) {
-    if (direct_ != nullptr) return direct_->send(payload);
-    if (tunnel_->queued_bytes() + payload.size() > kMaxTunnelQueueBytes) reset();
-    if (!is_reset_) tunnel_->send(payload);
+bool RoutedLink::has_pieces() const {
+    return version_ >= kBusVersionPieces && lane_ != kControlLane;
 }
 
-size_t RoutedLink::queued_bytes() const {
+void RoutedLink::send(std::string_view payload) {
+    if (!pieces_.must_queue(payload.size()) || !has_pieces()) return transmit(payload);
+    pieces_.send(std::string(payload));
+}
+
+void RoutedLink::send_and_clear(std::string& payload) {
+    // A small frame is copied, because its buffer may be far larger.
+    if (pieces_.is_large(payload.size()) && has_pieces()) return pieces_.send(std::exchange(payload, {}));
+    send(payload);
+    payload.clear();
+}
+
+void RoutedLink::transmit(std::string_view frame) {
+    if (frame.size() > kMaxFrame) {
+        log_warning("Bus: node {} must be upgraded to receive a message of {} bytes; link reset",
+                    node_name(peer_), frame.size());
+        return reset();
+    }
+    if (direct_ != nullptr) return direct_->send(frame);
+    if (tunnel_->queued_bytes() + frame.size() > kMaxTunnelQueueBytes) reset();
+    if (!is_reset_) tunnel_->send(frame);
+}
+
+size_t RoutedLink::route_queued_bytes() const {
     return direct_ != nullptr ? direct_->queued_bytes() : tunnel_->queued_bytes();
 }
 
@@ -101,7 +127,11 @@ void RoutedLink::reset() {
 }
 
 void RoutedLink::deliver(std::string_view frame) {
-    if (!is_reset_) user_.on_frame(*this, frame);
+    if (is_reset_) return;
+    if (!PieceStream::is_own(frame) || !has_pieces()) return user_.on_frame(*this, frame);
+    if (pieces_.receive(frame, [this](std::string_view whole) { user_.on_frame(*this, whole); })) return;
+    log_warning("Bus: malformed piece from node {}; link reset", node_name(peer_));
+    reset();
 }
 
 void RoutedLink::on_direct_frame(std::string_view frame) {
@@ -114,6 +144,7 @@ void RoutedLink::on_direct_frame(std::string_view frame) {
 void RoutedLink::on_tunnel_message(const RelayMessage& message) {
     if (tunnel_ == nullptr || is_reset_) return;
     silent_ticks_ = 0;
+    if (!message.payload.empty()) move_ticks_ = 0;
     if (message.kind == RelayMessage::Kind::close ||
         !tunnel_->receive(message, [this](std::string_view frame) { deliver(frame); }))
         return reset();

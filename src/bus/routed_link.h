@@ -1,4 +1,5 @@
 // A link as a BusUser sees it. Its frames take a direct link, or a tunnel until they *move* to a direct link.
+// On either route, a large frame travels in pieces.
 //
 // A move loses and reorders nothing. Each end sends `move` on the direct link, with the number of bytes that
 // it has put into the tunnel. The other end holds back the direct link's frames until it has all those bytes.
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "bus/bus.h"
+#include "bus/piece_stream.h"
 #include "bus/relay_message.h"
 
 namespace torc {
@@ -62,10 +64,13 @@ class Tunnel {
 
 class RoutedLink final : public BusLink {
   public:
-    RoutedLink(BusUser& user, BusLink& direct);
+    RoutedLink(BusUser& user, BusLink& direct, size_t piece_bytes);
     /// A link through a Tunnel. After `on_reset` the owner must take the link down, but not from within that
     /// call.
-    RoutedLink(BusUser& user, BusLink& carrier, const RelayMessage& greeting, std::function<void()> on_reset);
+    RoutedLink(BusUser& user, BusLink& carrier, const RelayMessage& greeting, size_t piece_bytes,
+               std::function<void()> on_reset);
+    RoutedLink(const RoutedLink&) = delete;
+    RoutedLink& operator=(const RoutedLink&) = delete;
 
     // ---- BusLink
     NodeId peer() const override { return peer_; }
@@ -75,7 +80,10 @@ class RoutedLink final : public BusLink {
     std::string peer_host() const override { return direct_ != nullptr ? direct_->peer_host() : ""; }
     std::string own_host() const override { return direct_ != nullptr ? direct_->own_host() : ""; }
     void send(std::string_view payload) override;
-    size_t queued_bytes() const override;
+    void send_and_clear(std::string& payload) override;
+    size_t queued_bytes() const override { return route_queued_bytes() + pieces_.queued_bytes(); }
+    size_t backlog_bytes() const override { return route_queued_bytes() + pieces_.backlog_bytes(); }
+    TransferCounts transfers() const override { return pieces_.transfers(); }
     void reset() override;
 
     // ---- for LinkRouter
@@ -96,6 +104,9 @@ class RoutedLink final : public BusLink {
     bool is_reset() const { return is_reset_; }
 
   private:
+    bool has_pieces() const;
+    void transmit(std::string_view frame);
+    size_t route_queued_bytes() const;
     void deliver(std::string_view frame);
     void finish_move_if_drained();
 
@@ -106,6 +117,7 @@ class RoutedLink final : public BusLink {
     const uint16_t version_;
     const std::optional<uint64_t> tunnel_id_;
     const std::function<void()> on_reset_;
+    PieceStream pieces_;
     BusLink* direct_ = nullptr;  // during a move, the link has both
     std::unique_ptr<Tunnel> tunnel_;
     std::optional<uint64_t> final_bytes_;  // of the tunnel, from the peer's `move`

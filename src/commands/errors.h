@@ -20,7 +20,5 @@ inline constexpr std::string_view kEntryTooLarge = "ERR entry is larger than max
 inline constexpr std::string_view kReplyTooLarge = "ERR reply is larger than max-reply-size";
 inline constexpr std::string_view kReplyOfWriteTooLarge =
     "ERR the command was carried out, but its reply is larger than max-reply-size";
-inline constexpr std::string_view kReplyExceedsBus =
-    "ERR the command was carried out, but its reply is too large for the cluster's bus";
 
 }  // namespace torc::errors

@@ -42,6 +42,10 @@ class GroupHost {
     virtual void send(GroupId group, NodeId to, std::string_view message, bool is_reply) = 0;
     /// True if a link to the node is up, and the failure detector doesn't suspect it.
     virtual bool is_reachable(NodeId node) const = 0;
+    /// True if messages to or from the node may be waiting behind a large one that is making progress.
+    virtual bool is_delayed(NodeId /*node*/) const { return false; }
+    /// A replica has received another piece of an entry, whose first piece it had so long ago.
+    virtual void on_entry_progress(int64_t /*elapsed_ms*/) {}
     /// Has the promise synced. Group::on_promise_stored() follows for this one, or for a later one.
     virtual void store(GroupId group, const Promise& promise) = 0;
 };

@@ -1,5 +1,5 @@
-// Turns a dumped collection into the commands that build it. A cluster takes a RESTORE of 32 MB at most, and
-// is held up by much smaller ones, but takes these commands for a value of any size. A stream's groups go in
+// Turns a dumped collection into the commands that build it. A cluster is held up by a large RESTORE,
+// but takes these commands for a value of any size. A stream's groups go in
 // one RESTORE without entries. Above 4 MB they are built by commands too, and TORC.XSTATE sets their
 // consumers' times. On a server without that command, those consumers count as seen just now.
 //

@@ -38,6 +38,7 @@ Coordinator::Coordinator(WorkerCore& worker)
           worker, peers_, groups_, rules_, packer_, forwarder_, router_, make_executor_})),
       server_(peers_, sync_, make_executor_, worker.node.renamed) {
     cells_.page_later = [this](std::string_view key) { page_whole_in_background(peers_, key); };
+    cells_.size_limits = &peers_.links.size_limits();
     worker.run.cells = &cells_;
     worker.run.pages.snapshots = peers_.cluster.snapshots.get();
     worker.run.pages.is_on_cluster = true;
@@ -104,6 +105,7 @@ void Coordinator::send_frames() {
 
 void Coordinator::on_timer() {
     peers_.clock.advance();
+    peers_.links.watch_transfers(peers_.clock.now_ms());
     peers_.hedging.on_tick(peers_.clock.now_ms());
     if (worker_.index == 0) {
         peers_.metadata.on_timer();

@@ -17,6 +17,7 @@ constexpr int64_t kNoticedPauseUs = 500'000;  // bus/pause_watch.h
 SimCluster::SimCluster(const Options& options)
     : net(events, options.seed * 3 + 1), rng(options.seed * 3 + 2), options_(options) {
     thread_rng() = Rng(options.seed * 3);
+    net.piece_bytes = options.piece_bytes;
     // As server/bus/bus_dialer.h has it.
     if (options_.threads > 1) net.set_redial(2'000'000, 2'000'000);
 }

@@ -63,6 +63,7 @@ class SimCluster {
         bool waits_for_groups = false;
         /// Further directives for all machines, and for the machine that founds the cluster.
         std::vector<std::string> directives = {}, founder_directives = {};
+        size_t piece_bytes = PieceStream::kPieceBytes;
     };
     explicit SimCluster(const Options& options);
     ~SimCluster();

@@ -180,12 +180,13 @@ void SimNet::connect(SimLoop& from, const Endpoint& to, NodeId expected, std::fu
     });
 }
 
-/// The watcher sees a tunnel's frame once, as if it were sent directly.
+/// The watcher sees a tunnel's frame once, as if it were sent directly. It doesn't see a large frame leave.
 void SimNet::watch_sent(const Connection& link, int side, std::string_view frame) {
     if (watcher == nullptr || link.lane == 0) return;
     const unsigned from = link.ends[side].machine;
     const Connection::End& receiver = link.ends[1 - side];
     const auto relayed = decode_relay(frame);
+    if (PieceStream::is_own(relayed ? relayed->payload : frame)) return;
     if (!relayed) return watcher->on_sent(from, receiver.machine, link.lane, frame);
     if (relayed->kind == RelayMessage::Kind::last_piece && relayed->from == receiver.peer_id)
         watcher->on_sent(from, machines_.at(relayed->to), relayed->lane, relayed->payload);
@@ -275,7 +276,8 @@ void SimLoop::add_router(BusControl& control) {
                             .table = control.relays(),
                             .dialer = *this,
                             .post = [this](std::function<void()> task) { post(std::move(task)); },
-                            .first_tunnel_id = static_cast<uint64_t>(net_.events().now_us())});
+                            .first_tunnel_id = static_cast<uint64_t>(net_.events().now_us()),
+                            .piece_bytes = net_.piece_bytes});
     router_->announce_to(*this);
     direct_user_ = router_.get();
     tick_router_later();

@@ -22,6 +22,7 @@
 
 #include "base/random/rng.h"
 #include "bus/bus.h"
+#include "bus/piece_stream.h"
 #include "node/worker.h"
 #include "sim/sim_events.h"
 #include "sim/sim_watcher.h"
@@ -76,6 +77,9 @@ class SimNet {
     }
     int64_t longest_wait_us() const { return longest_wait_us_; }
     int64_t stable_us() const { return stable_us_; }
+
+    /// Applies to the processes that start from now on.
+    size_t piece_bytes = PieceStream::kPieceBytes;
 
     /// Null: nobody looks on.
     SimWatcher* watcher = nullptr;

@@ -140,6 +140,10 @@ torc_test(NAME process.large_transfers LABELS process TIMEOUT 180 COMMAND ${larg
 torc_test(FULL NAME process.large_transfers_more LABELS process TIMEOUT 600 COMMAND ${large_transfers_test} Clusters Memory)
 torc_test(FULL NAME process.large_transfers_upgrade LABELS process TIMEOUT 300 COMMAND /usr/bin/env
   TORC_OLD_SERVER=${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${large_transfers_test} Upgrade)
+set(large_values_test ${python} ${here}/cluster/large_values_test.py ${server})
+torc_test(FULL NAME process.cluster_large_values LABELS process TIMEOUT 1200 COMMAND ${large_values_test} Leaderless Linearizable Repair)
+torc_test(FULL NAME process.large_values_upgrade LABELS process TIMEOUT 300 COMMAND /usr/bin/env
+  TORC_OLD_SERVER=${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${large_values_test} Upgrade)
 torc_test(NAME process.live_import LABELS process TIMEOUT 300 COMMAND ${python} ${here}/migration/live_import_test.py ${server} ${tool})
 torc_test(NAME process.min_replicas LABELS process TIMEOUT 240 COMMAND ${python} ${here}/migration/min_replicas_test.py ${server})
 

@@ -13,6 +13,7 @@
 
 #include "bus/bus.h"
 #include "bus/bus_message.h"
+#include "bus/size_limits.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/coordinator.h"
@@ -30,7 +31,7 @@ class FakeBusLink final : public BusLink {
     bool dialled() const override { return dialled_; }
     std::string peer_host() const override { return host; }
     void send(std::string_view payload) override {
-        EXPECT_LE(payload.size(), kMaxFrame);
+        EXPECT_LE(payload.size(), size_limits_of(speaks).frame_bytes);
         frames.emplace_back(payload);
     }
     size_t queued_bytes() const override { return queued; }

@@ -18,6 +18,9 @@ namespace torc {
 
 class FakeExchangeCopy : public ExchangeCopy {
   public:
+    size_t item_limit = ExchangeCopy::max_item_bytes();
+    size_t max_item_bytes() const override { return item_limit; }
+
     /// A local write.
     void set(const std::string& key, const std::string& cell) {
         std::string& present = place_of(key)[key];

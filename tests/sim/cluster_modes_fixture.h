@@ -21,7 +21,8 @@ struct ClusterMode {
 /// `a_` coordinates or leads the hash tag {t}, and `b_` and `c_` are its other replicas.
 class ClusterModesFixture : public LeaderClientsFixture, public testing::WithParamInterface<ClusterMode> {
   protected:
-    ClusterModesFixture() : LeaderClientsFixture(options_of(GetParam()), GetParam().nodes) {
+    explicit ClusterModesFixture(size_t piece_bytes = PieceStream::kPieceBytes)
+        : LeaderClientsFixture(options_of(GetParam(), piece_bytes), GetParam().nodes) {
         const auto topology = core(0).topology();
         const auto owners = topology->ring->owners(shard_of(key_slot("t")));
         for (unsigned machine = 0; machine < cluster_.size(); ++machine) {
@@ -33,10 +34,11 @@ class ClusterModesFixture : public LeaderClientsFixture, public testing::WithPar
     }
 
   private:
-    static SimCluster::Options options_of(const ClusterMode& mode) {
+    static SimCluster::Options options_of(const ClusterMode& mode, size_t piece_bytes) {
         SimCluster::Options options = all_keys_linearizable();
         if (!mode.is_linearizable) options.founder_directives.clear();
         options.directives = {"--cluster-coordinators", mode.is_sharded ? "all" : "one"};
+        options.piece_bytes = piece_bytes;
         return options;
     }
 };

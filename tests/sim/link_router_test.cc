@@ -135,7 +135,9 @@ TEST_F(LinkRouting, AFrameThatIsHalfSentAtTheMoveArrivesOnce) {
     net_.heal();
     while (!node(1).relays().routes().empty()) run_ms(1);
     stall(acceptor(), 500);
-    const std::vector<std::string> sent = {std::string(Tunnel::kWindowBytes + 5, 'x'), "next"};
+    const std::string third(Tunnel::kWindowBytes * 3 / 8, 't');  // the window ends inside the last of three
+    const std::vector<std::string> sent = {third, third, third, std::string(Tunnel::kWindowBytes + 5, 'x'),
+                                           "next"};
     for (const std::string& frame : sent) out().send(frame);
     run_ms(1000);
     EXPECT_TRUE(is_direct());
@@ -145,10 +147,12 @@ TEST_F(LinkRouting, AFrameThatIsHalfSentAtTheMoveArrivesOnce) {
 TEST_F(LinkRouting, ABusyReceiverKeepsItsTunnelAndTheBacklogStaysWithTheSender) {
     cut();
     stall(acceptor(), 5000);
-    const std::vector<std::string> sent = {std::string(BusLink::kMaxFrame, 'x')};
+    const std::vector<std::string> sent = {std::string(BusLink::kMaxFrame + 1, 'x')};
     out().send(sent[0]);
     run_ms(4000);
-    EXPECT_EQ(out().queued_bytes(), BusLink::kMaxFrame - Tunnel::kWindowBytes);
+    EXPECT_EQ(
+        out().queued_bytes(),
+        sent[0].size() - PieceStream::kWindowPieces * (PieceStream::kPieceBytes - PieceStream::kHeaderBytes));
     run_ms(1500);
     EXPECT_TRUE(acceptor().frames == sent);
     EXPECT_EQ(dialler().downs, 0U);

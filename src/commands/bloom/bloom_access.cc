@@ -41,7 +41,7 @@ std::optional<FoundBloom> open_united_bloom(Call& call, const Value& value) {
     auto filter = open_bloom(call, value);
     if (!filter) return std::nullopt;
     if (filter->parts() == 1) return FoundBloom{*std::move(filter), value.expire_at_ms};
-    if (auto united = unite_bloom_parts(*filter))
+    if (auto united = unite_bloom_parts(*filter, max_bloom_bytes(call)))
         return FoundBloom{*std::move(united), value.expire_at_ms, true};
     return call.refuse(kMalformedBloomFilter);
 }

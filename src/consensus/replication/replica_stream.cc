@@ -34,10 +34,17 @@ void ReplicaStream::resume(const Position& position, uint64_t partial, const Bac
     sent_partial_ = acknowledged_partial_ = is_piece ? partial : 0;
 }
 
+void ReplicaStream::note_progress(const Report& report, const Outlet& out) {
+    const uint64_t before = std::exchange(reported_partial_, report.partial);
+    if (before == 0 || report.partial < before) partial_since_ms_ = out.now_ms();
+    if (report.partial > before) out.on_entry_progress(out.now_ms() - partial_since_ms_);
+}
+
 void ReplicaStream::on_report(const Report& report, const Backlog& backlog, const Outlet& out) {
     quiet_since_ms_ = out.now_ms();
     unanswered_probes_ = 0;
     may_lead_ = report.may_lead;
+    note_progress(report, out);
     if (report.is_busy) {
         mode_ = Mode::busy;
         return;
@@ -73,7 +80,7 @@ void ReplicaStream::on_tick(bool owes_confirmation, const Outlet& out) {
     const int64_t interval_ms = is_busy() || is_silent() ? kSlowProbeIntervalMs : kProbeIntervalMs;
     if (out.now_ms() - quiet_since_ms_ < interval_ms) return;
     quiet_since_ms_ = out.now_ms();
-    ++unanswered_probes_;
+    if (!out.is_delayed(node_)) ++unanswered_probes_;
     is_probe_due_ = true;
 }
 

@@ -39,6 +39,7 @@ class ReplicaStream {
   private:
     enum class Mode : uint8_t { probing, streaming, busy };
 
+    void note_progress(const Report& report, const Outlet& out);
     bool has_room(const Backlog& backlog) const;
     /// Puts the next entries, or the next piece of one, into the message.
     void take_next(Append& append, const Backlog& backlog);
@@ -51,6 +52,8 @@ class ReplicaStream {
     uint64_t attempt_ = 1;
     uint64_t told_committed_ = 0;
     int64_t quiet_since_ms_;
+    uint64_t reported_partial_ = 0;
+    int64_t partial_since_ms_ = 0;
     unsigned unanswered_probes_ = 0;
     bool is_probe_due_ = true, is_notice_due_ = false;
     bool may_lead_ = false;

@@ -52,6 +52,8 @@ class Outlet {
     bool reaches_majority() const {
         return state_.quorum.has_majority([this](NodeId node) { return reaches(node); });
     }
+    bool is_delayed(NodeId node) const { return host_.is_delayed(node); }
+    void on_entry_progress(int64_t elapsed_ms) const { host_.on_entry_progress(elapsed_ms); }
     void request(NodeId to, const Message& message) const { send(to, message, false); }
     void reply(NodeId to, const Message& message) const { send(to, message, true); }
     void store(const Promise& promise) const { host_.store(state_.id, promise); }

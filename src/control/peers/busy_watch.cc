@@ -1,5 +1,7 @@
 #include "control/peers/busy_watch.h"
 
+#include <algorithm>
+
 #include "cluster/wire/wire.h"
 #include "keyspace/cluster_state/replica_disks.h"
 
@@ -12,6 +14,8 @@ constexpr int64_t kExtendEveryMs = 200;
 /// A peer counts as busy for this long after it has said so.
 constexpr int64_t kPeerBusyMs = 500;
 constexpr int64_t kExtensionMs = 2000;
+/// A long transfer counts for this long after its last progress, so that its command can start.
+constexpr int64_t kAfterTransferMs = 5000;
 /// A promise is this much shorter than the extension, at both ends, because clocks differ.
 constexpr int64_t kPromiseMarginMs = 100;
 
@@ -35,40 +39,58 @@ bool is_about_to_be_replaced(const Peer& peer, const Topology& topology, const C
 void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
     const bool is_stuck = cluster_.loops.look() >= kBusyAfterTicks;
     if (now.monotonic_ms < next_extension_ms_) return;
-    const bool is_busy =
-        (cluster_.loops.take_backlog() || is_stuck || is_slow) && !is_about_to_be_replaced(cluster_);
+    const bool has_long_transfer = follow_long_transfer(now);
+    const bool is_busy = (cluster_.loops.take_backlog() || is_stuck || is_slow || has_long_transfer) &&
+                         !is_about_to_be_replaced(cluster_);
     if (!is_busy && now.monotonic_ms >= peer_busy_until_ms_) return;
     next_extension_ms_ = now.monotonic_ms + kExtendEveryMs;
     cluster_.extensions.extend(DeadlineExtensions::kAnyPeer, now.monotonic_ms + kExtensionMs);
+    const State busy = has_long_transfer ? State::long_transfer : State::busy;
     const std::shared_ptr<const Topology> topology = cluster_.topology();
     for (const Peer& peer : topology->peers)
         if (peer.liveness == Liveness::alive && !is_about_to_be_replaced(peer, *topology, cluster_))
-            extend(peer.id, now, is_busy);
+            extend(peer.id, now, is_busy ? busy : State::waiting);
 }
 
-void BusyWatch::extend(NodeId peer, Membership::Now now, bool is_busy) {
+/// Returns true while this node sends or receives a frame or entry that takes seconds.
+bool BusyWatch::follow_long_transfer(Membership::Now now) {
+    if (cluster_.loops.take_long_transfer()) {
+        if (now.monotonic_ms >= long_transfer_.until_ms) long_transfer_.since_ms = now.wall_ms;
+        long_transfer_.until_ms = now.monotonic_ms + kAfterTransferMs;
+        cluster_.extensions.note_long_transfer(now.monotonic_ms);
+    }
+    return now.monotonic_ms < long_transfer_.until_ms;
+}
+
+void BusyWatch::extend(NodeId peer, Membership::Now now, State state) {
     const int64_t cluster_ms = now.wall_ms;
     Extension& extension = extensions_[peer];
     // After a gap, commands with an earlier deadline may have been given up.
     if (now.monotonic_ms + kPromiseMarginMs >= extension.until_ms) extension.since_ms = cluster_ms;
     extension.until_ms = now.monotonic_ms + kExtensionMs;
     cluster_.extensions.extend(peer, extension.until_ms);
+    int64_t since_ms = extension.since_ms;
+    // Commands that had waited their longest before the transfer may have been given up too.
+    if (state == State::long_transfer)
+        since_ms = std::max(since_ms, long_transfer_.since_ms - DeadlineExtensions::kLongestMs);
     WireWriter message;
-    message.u8(is_busy ? 1 : 0);
-    message.i64(extension.since_ms + kPromiseMarginMs);
+    message.u8(static_cast<uint8_t>(state));
+    message.i64(since_ms + kPromiseMarginMs);
     message.i64(cluster_ms + kExtensionMs - kPromiseMarginMs);
     outgoing_.push_back({peer, message.take()});
 }
 
 void BusyWatch::on_message(NodeId from, std::string_view payload, Membership::Now now) {
     WireReader reader(payload);
-    const bool is_busy = reader.u8() != 0;
+    const auto state = static_cast<State>(reader.u8());
     DeadlineExtensions::Promise promise;
     promise.since_ms = reader.i64();
     promise.until_ms = reader.i64();
+    promise.has_long_transfer = state == State::long_transfer;
     if (!reader.finished() || promise.since_ms < 0 || cluster_.topology()->peer(from) == nullptr) return;
     cluster_.extensions.note_promise(from, promise);
-    if (is_busy) peer_busy_until_ms_ = now.monotonic_ms + kPeerBusyMs;
+    if (promise.has_long_transfer) cluster_.extensions.note_long_transfer(now.monotonic_ms);
+    if (state != State::waiting) peer_busy_until_ms_ = now.monotonic_ms + kPeerBusyMs;
 }
 
 }  // namespace torc

@@ -2,7 +2,7 @@
 // (docs/internals/busy-nodes.md). The control thread of a frozen or unreachable node says nothing, so
 // requests to such a node time out as usual.
 //
-// Message: u8 1 if the sender is busy itself, then its DeadlineExtensions::Promise as two i64.
+// Message: the sender's State as u8, then its DeadlineExtensions::Promise as two i64.
 //
 // Thread rule: the control thread.
 #pragma once
@@ -30,16 +30,20 @@ class BusyWatch {
     std::vector<Outgoing> take_outgoing() { return std::exchange(outgoing_, {}); }
 
   private:
-    /// An unbroken run of extensions for one peer.
+    /// Bus version 9 takes `long_transfer` for `busy`.
+    enum class State : uint8_t { waiting = 0, busy = 1, long_transfer = 2 };
+    /// An unbroken run of extensions.
     struct Extension {
         int64_t since_ms = 0;  // cluster time
         int64_t until_ms = 0;  // monotonic
     };
 
-    void extend(NodeId peer, Membership::Now now, bool is_busy);
+    bool follow_long_transfer(Membership::Now now);
+    void extend(NodeId peer, Membership::Now now, State state);
 
     ClusterCore& cluster_;
     int64_t peer_busy_until_ms_ = 0, next_extension_ms_ = 0;  // monotonic
+    Extension long_transfer_;                                 // this node's own
     std::map<NodeId, Extension> extensions_;
     std::vector<Outgoing> outgoing_;
 };

@@ -7,7 +7,6 @@
 #include <bitset>
 
 #include "base/hashing/hash.h"
-#include "bus/bus.h"
 #include "engine/all_shards_locked.h"
 #include "engine/key_cursor.h"
 #include "keyspace/cells/cell_store.h"
@@ -208,16 +207,8 @@ class Loader {
         }
     }
 
-    /// A module value travels between nodes in one piece.
-    static Result<void> check_module_value(const Large& large, PageSet& pages) {
-        if (LargeString(pages, large.record).size() <= kMostCollectionBytes) return {};
-        return fail(ErrorKind::refused,
-                    fmt::format("Key '{}' holds a JSON document or Bloom filter that is too large for a "
-                                "cluster ({} MB at most): start with cluster-enabled no, and delete it",
-                                large.key, kMostCollectionBytes >> 20));
-    }
-
     Result<void> check_weight(const Large& large) {
+        if (is_module_type(large.type)) return {};
         const KeyRef key = make_key_ref(large.key, store_.hash_seed());
         const std::lock_guard guard(store_.shard_lock(key.shard()));
         const uint64_t collection = page_owner(large.type, large.record)->collection;
@@ -226,8 +217,6 @@ class Loader {
         WriteBatch batch;
         PageOverlay overlay(store_, batch, now_ms_);
         overlay.cold.read_in_place = true;
-        if (is_module_type(large.type))
-            return check_module_value(large, overlay.open(home.db, home.slot, collection));
         uint64_t weight = 0;
         try {
             const Elements elements(large.type, large.record, &overlay.open(home.db, home.slot, collection));

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "bus/size_limits.h"
 #include "engine/store.h"
 #include "keyspace/cells/cell_observer.h"
 #include "keyspace/cells/cell_undo.h"
@@ -80,6 +81,8 @@ class CellStore {
     bool may_page_strings = false;
     /// Are all members known to take repl/cell/group_edits.h?
     bool may_send_group_edits = false;
+    /// The sizes that all members take. Never null.
+    const SizeLimits* size_limits = &kSizeLimits;
     /// The record by which the running script can be taken back (node/local/dispatch/script_retry.h).
     CellUndo undo{*this};
 

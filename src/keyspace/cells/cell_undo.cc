@@ -40,7 +40,7 @@ bool CellUndo::note(std::string_view name, int64_t now_ms) {
     const Record* const old = record_of(key);
     const std::string_view cell = old == nullptr ? std::string_view() : old->value();
     bytes_ += name.size() + cell.size();
-    if (bytes_ > kMaxBytes) return false;
+    if (bytes_ > max_bytes_) return false;
     PageSnapshot* const snapshot =
         is_paged_cell(cell) ? &cells_.cluster().snapshots->open(key.shard(), cell, now_ms) : nullptr;
     earlier_.emplace(name, Earlier{key.shard(), std::string(cell), snapshot});
@@ -85,7 +85,7 @@ bool CellUndo::prepare_roll_back() {
         if (still_owns_pages(record_of(key), *earlier.snapshot)) continue;
         // The pages are about to be freed, so the value is stored again.
         bytes_ += cell_weight(earlier.cell);
-        if (bytes_ > kMaxBytes) return false;
+        if (bytes_ > max_bytes_) return false;
         auto whole = whole_of_snapshot(cells_.store(), key.slot, *earlier.snapshot);
         if (!whole) return false;
         earlier.cell = *std::move(whole);

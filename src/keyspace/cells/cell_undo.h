@@ -25,26 +25,28 @@ struct PageSnapshot;
 
 class CellUndo {
   public:
-    /// Beyond so many bytes of earlier cells, the command can't be taken back.
-    static constexpr size_t kMaxBytes = size_t{64} << 20;
-
     explicit CellUndo(CellStore& cells) : cells_(cells) {}
 
     /// A recording must be ended by end() or roll_back() before the command's locks are released.
-    void begin() { is_recording_ = true; }
+    /// Beyond `max_bytes` of earlier cells, the command can't be taken back.
+    void begin(size_t max_bytes) {
+        is_recording_ = true;
+        max_bytes_ = max_bytes;
+    }
+    size_t max_bytes() const { return max_bytes_; }
     bool is_recording() const { return is_recording_; }
     /// Keeps the command's changes for good, and ends the recording.
     void end();
 
     /// Must be called before the cell, which is in memory or absent, is changed. Returns false beyond
-    /// kMaxBytes.
+    /// max_bytes().
     bool note(std::string_view name, int64_t now_ms);
     bool holds_deltas_of(std::string_view name) const;
     /// Takes a delta of a noted cell, which end() adds to the backlog. Returns false for any other cell.
     bool hold_delta(std::string_view name, std::string_view delta, const DeltaBacklog::Origin& origin);
 
     /// Reads what roll_back() needs. Returns false if a page is damaged, or if the command has dropped pages
-    /// beyond kMaxBytes.
+    /// beyond max_bytes().
     bool prepare_roll_back();
     /// Restores the noted cells, and ends the recording. prepare_roll_back() must have succeeded.
     void roll_back(WriteBatch& batch, int64_t now_ms);
@@ -64,7 +66,7 @@ class CellUndo {
 
     CellStore& cells_;
     bool is_recording_ = false;
-    size_t bytes_ = 0;
+    size_t bytes_ = 0, max_bytes_ = 0;
     DeltaBacklog::Origin origin_;  // of the held deltas
     std::map<std::string, Earlier, std::less<>> earlier_;
 };

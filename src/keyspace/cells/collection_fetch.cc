@@ -122,7 +122,7 @@ Result<std::string> CollectionFetch::step(std::optional<std::string_view> answer
         if (!mine.bytes().empty() &&
             merge_by_contexts(unused, mine.bytes(), CellView::of_valid(wanted_)) == Merged::unchanged)
             return {};
-        // A stream's groups may be too large for any answer.
+        // A stream's groups may be too large for the answer of an older release.
         if (!answer) return comparison_ && tries_ > 1 ? copy_instead() : begin_again();
         if (comparison_) return compare(mine, answer);
         return copied_ ? copy(mine, *answer) : opened(mine, *answer, now_ms);

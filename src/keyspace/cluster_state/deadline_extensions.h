@@ -18,7 +18,7 @@ namespace torc {
 
 class DeadlineExtensions {
   public:
-    /// No request waits longer than this beyond its deadline.
+    /// No request waits longer than this beyond its deadline, or beyond the last progress of a long transfer.
     static constexpr int64_t kLongestMs = 60'000;
     /// Stands for the peer of a request that isn't a forwarded command.
     static constexpr NodeId kAnyPeer = 0;
@@ -28,10 +28,14 @@ class DeadlineExtensions {
     struct Promise {
         int64_t since_ms = 0;
         int64_t until_ms = 0;
+        bool has_long_transfer = false;  // kLongestMs doesn't shorten the promise
     };
 
     // ---- this node's requests. Times are monotonic.
     void extend(NodeId peer, int64_t until_ms);
+    /// Some node is making progress with a frame or entry that takes seconds.
+    void note_long_transfer(int64_t now_ms);
+    bool had_long_transfer(int64_t since_ms) const;
     /// True if a request to this peer must keep waiting, although its deadline has passed.
     bool is_extended(NodeId peer, int64_t deadline_ms, int64_t now_ms) const;
 
@@ -43,6 +47,7 @@ class DeadlineExtensions {
   private:
     mutable std::mutex mutex_;
     std::map<NodeId, int64_t> extended_until_ms_;
+    int64_t long_transfer_ms_ = INT64_MIN;
     std::map<NodeId, Promise> promises_;
 };
 

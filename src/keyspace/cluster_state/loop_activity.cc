@@ -12,6 +12,12 @@ std::shared_ptr<LoopActivity::Counter> LoopActivity::add_loop() {
     return counter;
 }
 
+void LoopActivity::note_transfer(int64_t run_ms, int64_t own_ms) {
+    constexpr int64_t kSlowMs = 200, kLongMs = 5000;
+    if (run_ms >= kSlowMs) note_backlog();
+    if (own_ms >= kLongMs) has_long_transfer_.store(true, std::memory_order_relaxed);
+}
+
 unsigned LoopActivity::look() {
     constexpr unsigned kOverdueAfterLooks = 5;
     const std::lock_guard guard(mutex_);

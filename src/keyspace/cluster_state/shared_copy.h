@@ -56,6 +56,7 @@ class SharedCopy final : public ExchangeCopy {
     Read read(std::string_view key, std::string& cell) override { return copy_.read(key, cell); }
     bool merge(std::string_view key, std::string_view cell) override { return copy_.merge(key, cell); }
     void fetch(std::span<const std::string_view> keys) override { copy_.fetch(keys); }
+    size_t max_item_bytes() const override { return copy_.max_item_bytes(); }
 
   private:
     /// Of those that fewer owners keep; the copy's own is of the others.

@@ -39,7 +39,7 @@ void EventRelay::relay(std::span<const KeyEvent> events) {
     if (events.empty() || !notifier_.has_subscriptions()) return;
     for (const auto& [peer, subscription] : notifier_.subscriptions()) {
         PeerLink* const link = links_.dialled(peer);
-        if (link == nullptr || link->socket->queued_bytes() >= kMaxQueuedForEvents) continue;
+        if (link == nullptr || link->socket->backlog_bytes() >= kMaxQueuedForEvents) continue;
         const Notifier::Send send = [&](std::string_view channel, std::string_view message) {
             append_message(links_.frame_of(*link), PublishMessage{false, channel, message});
         };

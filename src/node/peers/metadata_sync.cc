@@ -18,7 +18,7 @@ constexpr int64_t kSubscribeIntervalMs = 1000;
 constexpr size_t kMaxInvalidationBytes = size_t{1} << 20;
 
 bool keeps_up(const PeerLink& link) {
-    return link.socket->queued_bytes() < size_t{32} << 20;
+    return link.socket->backlog_bytes() < size_t{32} << 20;
 }
 
 void store_in_background(ReplicatedMap& map, WorkerHost& host) {

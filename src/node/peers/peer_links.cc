@@ -20,6 +20,7 @@ void PeerLinks::follow_topology(BusDialer& dialer) {
     for (const auto& [peer, actor] : wanted_)
         if (!wanted.contains(peer)) dialer.drop_link(peer);
     wanted_ = std::move(wanted);
+    choose_size_limits();
 }
 
 PeerLink& PeerLinks::add(BusLink& socket) {
@@ -29,6 +30,7 @@ PeerLink& PeerLinks::add(BusLink& socket) {
     link.peer = socket.peer();
     by_number_[link.number] = &link;
     last_versions_[link.peer] = socket.version();
+    choose_size_limits();
     if (socket.dialled()) dialled_[link.peer] = &link;
     return link;
 }
@@ -63,11 +65,32 @@ const Peer* PeerLinks::peer_older_than(uint16_t version) const {
     return nullptr;
 }
 
+bool PeerLinks::was_older_than(NodeId peer, uint16_t version) const {
+    const auto spoken = last_versions_.find(peer);
+    return spoken != last_versions_.end() && spoken->second < version;
+}
+
 bool PeerLinks::all_members_speak(uint16_t version) const {
     return std::ranges::all_of(plans_.ring().state().members, [&](const RingMember& member) {
         const auto spoken = last_versions_.find(member.id);
         return member.id == cluster_.self || (spoken != last_versions_.end() && spoken->second >= version);
     });
+}
+
+void PeerLinks::choose_size_limits() {
+    size_limits_ = kSizeLimits;
+    for (const auto& [id, spoken] : last_versions_)
+        if (spoken < kBusVersionPieces && plans_.ring().is_member(id)) size_limits_ = kOneFrameLimits;
+}
+
+void PeerLinks::watch_transfers(int64_t now_ms) {
+    for (const auto& [number, link] : by_number_)
+        link->transfers.look(link->socket->transfers(), now_ms, cluster_.loops);
+}
+
+bool PeerLinks::is_transferring(NodeId peer, int64_t now_ms) const {
+    const PeerLink* const link = dialled(peer);
+    return link != nullptr && link->transfers.is_moving(now_ms);
 }
 
 bool PeerLinks::send_messages(NodeId to, std::string_view messages) {
@@ -78,7 +101,7 @@ bool PeerLinks::send_messages(NodeId to, std::string_view messages) {
 
 bool PeerLinks::send_exchange(NodeId to, const ExchangeMessage& message) {
     PeerLink* const link = dialled(to);
-    return link != nullptr && append_if_it_fits(frame_of(*link), message, false);
+    return link != nullptr && append_if_it_fits(*link, message, false);
 }
 
 void PeerLinks::acknowledge(PeerLink& link, uint64_t op) {
@@ -108,14 +131,13 @@ void PeerLinks::begin_frame(PeerLink& link) {
 }
 
 void PeerLinks::send_frame(PeerLink& link) {
-    constexpr size_t kMaxUnsentBytes = size_t{64} << 20;
+    constexpr size_t kMaxBacklogBytes = size_t{64} << 20;
     if (link.frame.empty()) return;
     ClusterCounters::add(cluster_.counters.frames_sent);
     ClusterCounters::add(cluster_.counters.bytes_sent, link.frame.size());
-    link.socket->send(link.frame);
-    link.frame.clear();
+    link.socket->send_and_clear(link.frame);
     link.last_ack.end = 0;
-    if (link.socket->queued_bytes() <= kMaxUnsentBytes) return;
+    if (link.socket->backlog_bytes() <= kMaxBacklogBytes) return;
     ClusterCounters::add(cluster_.counters.links_overrun);
     link.socket->reset();
 }

@@ -2,7 +2,7 @@
 //
 // A worker dials one link to each peer and sends its requests there. It answers a peer's request on the link
 // that the request came by. Messages collect in one frame per link, until send_frames() ends the loop
-// iteration or the frame has grown to 1 MB. A link with more than 64 MB unsent is reset.
+// iteration or the frame has grown to 1 MB. A link whose backlog exceeds 64 MB is reset.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -19,7 +19,9 @@
 
 #include "bus/bus.h"
 #include "bus/bus_message.h"
+#include "bus/size_limits.h"
 #include "node/peers/shard_plans.h"
+#include "node/peers/transfer_watch.h"
 
 namespace torc {
 
@@ -45,19 +47,10 @@ struct PeerLink {
         bool is_below_gc_epoch = false;  // applies to the frame that is being served
     } standing;
 
+    TransferWatch transfers;
+
     uint16_t version() const { return socket->version(); }
 };
-
-/// Appends a message. Returns false, and leaves the frame as it was, if the frame would become too large.
-template <class Message, class... Extra>
-bool append_if_it_fits(std::string& frame, const Message& message, Extra... extra) {
-    const size_t mark = frame.size();
-    append_message(frame, message, extra...);
-    if (frame.size() <= BusLink::kMaxFrame) return true;
-    frame.resize(mark);
-    frame.shrink_to_fit();
-    return false;
-}
 
 class PeerLinks {
   public:
@@ -86,8 +79,18 @@ class PeerLinks {
     uint16_t version_of(NodeId peer) const;
     /// A peer that spoke an older version than this when it was last connected, or null.
     const Peer* peer_older_than(uint16_t version) const;
+    /// False if the peer was never connected.
+    bool was_older_than(NodeId peer, uint16_t version) const;
     /// True if every other member was connected, and spoke at least this version the last time.
     bool all_members_speak(uint16_t version) const;
+    /// The lower limits apply while a member is known to run an older release. The reference stays valid.
+    const SizeLimits& size_limits() const { return size_limits_; }
+
+    // ---- large frames. Times are monotonic.
+    /// Call it at each timer tick. While a large frame moves, this node counts as busy.
+    void watch_transfers(int64_t now_ms);
+    /// True if requests to that node, or their answers, may be waiting behind a large frame that moves.
+    bool is_transferring(NodeId peer, int64_t now_ms) const;
 
     // ---- requests. Each returns false if there is no link to that node, or the message is too large.
     template <class Message>
@@ -96,7 +99,7 @@ class PeerLinks {
         // concerns keys that this node doesn't coordinate.
         if (!std::is_same_v<Message, ForwardMessage>) flush_batches();
         PeerLink* const link = dialled(to);
-        return link != nullptr && append_if_it_fits(frame_of(*link), message);
+        return link != nullptr && append_if_it_fits(*link, message);
     }
     /// Sends messages that are encoded already.
     bool send_messages(NodeId to, std::string_view messages);
@@ -114,6 +117,18 @@ class PeerLinks {
         PeerLink* const link = find(number);
         return link == nullptr ? nullptr : &frame_of(*link);
     }
+    /// Returns false, and leaves the frame as it was, if the message is too large for this link.
+    template <class Message, class... Extra>
+    bool append_if_it_fits(PeerLink& link, const Message& message, Extra... extra) {
+        std::string& frame = frame_of(link);
+        const size_t mark = frame.size();
+        append_message(frame, message, extra...);
+        if (frame.size() <= BusLink::kMaxFrame || frame.size() <= size_limits_of(link.version()).frame_bytes)
+            return true;
+        frame.resize(mark);
+        frame.shrink_to_fit();
+        return false;
+    }
     /// Does nothing if the link is gone.
     template <class Message>
     void answer(LinkNumber number, const Message& message) {
@@ -130,6 +145,7 @@ class PeerLinks {
   private:
     static constexpr size_t kFullFrameBytes = size_t{1} << 20;
 
+    void choose_size_limits();
     void begin_frame(PeerLink& link);
     void send_frame(PeerLink& link);
 
@@ -142,6 +158,7 @@ class PeerLinks {
     std::vector<LinkNumber> with_frames_;
     std::map<NodeId, ActorId> wanted_;  // the peers that the dialer keeps links to; actor 0 while down
     std::map<NodeId, uint16_t> last_versions_;
+    SizeLimits size_limits_ = kSizeLimits;
     LinkNumber next_number_ = 1;
 };
 

@@ -133,9 +133,9 @@ BusExecutor::Sink ForwardServer::reply_sink(LinkNumber link, const ForwardMessag
 void ForwardServer::answer(LinkNumber link, uint64_t op, BusStatus status, std::string_view reply) {
     constexpr std::string_view kTooLarge =
         "-ERR the command was carried out, but its reply is too large for the cluster's bus\r\n";
-    std::string* const frame = peers_.links.frame_of(link);
-    if (frame != nullptr && !append_if_it_fits(*frame, ForwardReply{op, status, reply}))
-        append_message(*frame, ForwardReply{op, status, kTooLarge});
+    PeerLink* const to = peers_.links.find(link);
+    if (to != nullptr && !peers_.links.append_if_it_fits(*to, ForwardReply{op, status, reply}))
+        peers_.links.answer(link, ForwardReply{op, status, kTooLarge});
 }
 
 }  // namespace torc

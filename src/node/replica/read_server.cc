@@ -10,8 +10,8 @@
 namespace torc {
 
 void ReadServer::Answer::send(std::optional<std::string_view> bytes) const {
-    std::string* const frame = links.frame_of(link);
-    if (frame == nullptr) return;
+    PeerLink* const to = links.find(link);
+    if (to == nullptr) return;
     ReadReply reply;
     reply.op = op;
     if (!bytes || (!has_cells && bytes->size() != sizeof(uint64_t)))
@@ -20,7 +20,7 @@ void ReadServer::Answer::send(std::optional<std::string_view> bytes) const {
         reply.changes = *bytes;
     else
         reply.digest = load_le<uint64_t>(bytes->data());
-    if (!append_if_it_fits(*frame, reply)) append_message(*frame, ReadReply{op, BusStatus::refused, 0, {}});
+    if (!links.append_if_it_fits(*to, reply)) links.answer(link, ReadReply{op, BusStatus::refused, 0, {}});
 }
 
 void ReadServer::serve(PeerLink& link, const ReadMessage& message, const KeyRef& hashed) {

@@ -96,10 +96,10 @@ inline Routed Router::admit(const RouteInput& in) {
 inline Routed Router::admit_from_client(const RouteInput& in) {
     size_t bytes = 0;
     for (const std::string_view word : in.args) bytes += word.size();
-    if (__builtin_expect(bytes > kMostCommandBytes, 0)) {
+    if (const size_t limit = peers_.links.size_limits().command_bytes; __builtin_expect(bytes > limit, 0)) {
         return in.refuse(fmt::format(
             "ERR a command of {} bytes is too large for a cluster, whose nodes send each other at most {}",
-            bytes, kMostCommandBytes));
+            bytes, limit));
     }
     if (const size_t under_way = in.client.cluster.forwarded_bytes; __builtin_expect(under_way != 0, 0)) {
         if (runs_queue(in.spec())) bytes = in.client.state->queued_bytes;

@@ -53,12 +53,13 @@ bool TransactionRouter::refuses_queue(const RouteInput& in) const {
     return false;
 }
 
-bool TransactionRouter::refuses_size(const RouteInput& in) {
+bool TransactionRouter::refuses_size(const RouteInput& in) const {
+    const size_t limit = peers_.links.size_limits().command_bytes;
     const uint64_t bytes = in.client.state->queued_bytes;
-    if (!in.is_from_client() || bytes <= kMostCommandBytes) return false;
+    if (!in.is_from_client() || bytes <= limit) return false;
     in.error = fmt::format(
         "ERR a transaction of {} bytes is too large for a cluster, whose nodes send each other at most {}",
-        bytes, kMostCommandBytes);
+        bytes, limit);
     return true;
 }
 

@@ -31,7 +31,7 @@ class TransactionRouter {
     // ---- steps of an EXEC, which transactions on linearizable keys share
     /// These two return true, and set the error, if a cluster can't run the transaction.
     bool refuses_queue(const RouteInput& in) const;
-    static bool refuses_size(const RouteInput& in);
+    bool refuses_size(const RouteInput& in) const;
     /// Returns true, and sets the error, if the transaction can run only on the node that has its connection.
     static bool refuses_forwarding(const RouteInput& in);
     /// Ends the transaction as if a watched key had changed.

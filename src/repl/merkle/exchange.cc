@@ -90,6 +90,10 @@ struct Exchange::Impl {
     bool page_is_full() const { return to_pull.size() + to_push.size() >= kPageKeys; }
 };
 
+size_t ExchangeCopy::max_item_bytes() const {
+    return kMaxExchangeItem;
+}
+
 Exchange::Exchange(ExchangeCopy& copy, ShardId shard) : impl_(std::make_unique<Impl>(copy, shard)) {}
 Exchange::~Exchange() = default;
 
@@ -189,7 +193,7 @@ Exchange::State Exchange::Impl::ask_push() {
             break;
         }
         const size_t size = to_push.front().size() + cell.size();
-        const bool too_large = size > kMaxExchangeItem;
+        const bool too_large = size > copy.max_item_bytes();
         if (read == ExchangeCopy::Read::found && !too_large) {
             if (!keys_asked.empty() && bytes + size > kPageBytes) break;
             bytes += size;

@@ -61,6 +61,8 @@ class ExchangeCopy {
     virtual bool merge(std::string_view key, std::string_view cell) = 0;
     /// These will be read or merged next: those that aren't at hand had better be fetched together.
     virtual void fetch(std::span<const std::string_view> /*keys*/) {}
+    /// A key that is larger with its cell isn't sent to the peer.
+    virtual size_t max_item_bytes() const;
 };
 
 struct ExchangeStats {

@@ -135,7 +135,7 @@ std::string Answerer::operator()(const PullRequest& request) {
         }
         PulledCell pulled;
         if (read == ExchangeCopy::Read::found) {
-            const bool too_large = request.keys[i].size() + cell.size() > kMaxExchangeItem;
+            const bool too_large = request.keys[i].size() + cell.size() > copy_.max_item_bytes();
             pulled.kind = too_large ? PulledCell::Kind::too_large : PulledCell::Kind::found;
             if (!too_large) pulled.cell = cell;
         }

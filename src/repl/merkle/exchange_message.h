@@ -24,14 +24,13 @@
 #include <variant>
 #include <vector>
 
-#include "cluster/wire/bus_frame.h"
 #include "repl/merkle/key_range.h"
 
 namespace torc {
 
 inline constexpr size_t kMaxRangesAsked = 256;
-/// Of a key, and of a key with its cell. What is larger isn't exchanged.
-inline constexpr size_t kMaxExchangeItem = kMaxBusFrame - (1u << 20);
+/// Of a key, and of a key with its cell: what a message with a 32-bit length has room for.
+inline constexpr size_t kMaxExchangeItem = UINT32_MAX - (4u << 20);
 
 enum class ExchangeType : uint8_t { roots = 1, leaves = 2, ranges = 3, push = 4, pull = 5 };
 

@@ -4,7 +4,6 @@
 #include <cmath>
 #include <type_traits>
 
-#include "cluster/wire/bus_frame.h"
 #include "repl/cell/cell_delta.h"
 #include "repl/collection/atom_codec.h"
 #include "types/hash/hash_value.h"
@@ -67,7 +66,8 @@ bool replay(ListValue& list, const ElementChange& change) {
 }
 
 bool replay(LargeString& text, const ElementChange& change) {
-    if (change.kind != ChangeKind::insert || change.index > kMaxBusFrame) return false;
+    constexpr uint64_t kMaxOffset = uint64_t{1} << 30;  // twice the highest `max-entry-size`
+    if (change.kind != ChangeKind::insert || change.index > kMaxOffset) return false;
     text.write(change.index, change.element.value);
     return true;
 }

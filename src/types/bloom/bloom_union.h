@@ -15,8 +15,8 @@
 
 namespace torc {
 
-/// The largest value that a cluster creates (kMostCollectionBytes).
-inline constexpr uint64_t kMaxUnitedBloomBytes = uint64_t{24} << 20;
+/// The highest `max-entry-size`.
+inline constexpr uint64_t kMaxUnitedBloomBytes = uint64_t{512} << 20;
 
 /// Returns a filter of one part that owns its bytes. It scales if any part does. If it would exceed
 /// `max_bytes`, layers of the same size are combined whatever that does to the error rate. Returns nothing

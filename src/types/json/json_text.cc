@@ -48,7 +48,7 @@ void throw_json_damaged() {
 void throw_json_too_large() {
     throw JsonError{
         "ERR the document would be larger than max-entry-size or proto-max-bulk-len, or than 24 MB on a "
-        "cluster"};
+        "cluster with older members"};
 }
 
 JsonKind json_kind(JsonItem item) {

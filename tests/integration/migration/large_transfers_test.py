@@ -253,10 +253,13 @@ class Clusters(Transfers):
         self.fill(["list"], 7000)
         target = self.cluster(1)[0]
         target.call("SET", "list", "old")
+        target.call("CONFIG", "SET", "proto-max-bulk-len", "24mb")
         with self.assertRaisesRegex(ErrorReply, "above 24 MB"):
             self.node.call(*migrate(target, "list", "REPLACE"), timeout=170)
         self.assertEqual((target.call("KEYS", "*"), target.call("GET", "list")), ([b"list"], b"old"))
         self.assertEqual(self.node.call("LLEN", "list"), 14000)
+        target.call("CONFIG", "SET", "proto-max-bulk-len", "512mb")
+        self.check_migrated(target, ["list"], "REPLACE")
 
 
 class Upgrade(Transfers):

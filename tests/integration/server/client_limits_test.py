@@ -145,13 +145,12 @@ class OnACluster(LimitsCase):
             self.assertEqual((str(replies[0]), replies[1]), (TOO_LARGE, 1))
 
         for node in cluster.nodes:
-            node.call("CONFIG", "SET", "max-reply-size", "1gb")
+            node.call("CONFIG", "SET", "max-reply-size", "80mb")
         errors = []
         for node in cluster.nodes:
             with node.client() as client:
                 errors += client.pipeline([["SRANDMEMBER", "s", -10_000_000_000]])
-        self.assertTrue(all(isinstance(error, ErrorReply) for error in errors))
-        self.assertEqual(sum("too large for the cluster's bus" in str(error) for error in errors), 1)
+        self.assertEqual([str(error) for error in errors], [TOO_LARGE] * 2)
 
         value = b"v" * 1024
         cluster.nodes[0].call("SET", "k", value)

@@ -342,8 +342,9 @@ TEST_F(CellKeys, ATransactionsCommandsSeeWhatThoseBeforeHaveChanged) {
         EXPECT_EQ(client(of(read, "a")), client(of(read, "b"))) << read;
 }
 
-TEST_F(CellKeys, WhatOutgrowsOneMessageIsNotCopied) {
+TEST_F(CellKeys, ACollectionAboveProtoMaxBulkLenIsNotCopied) {
     Connection& client = begin();
+    ASSERT_EQ(client("CONFIG SET proto-max-bulk-len 24mb"), "+OK\r\n");
     const std::string push = "EVAL \"return redis.call('rpush', KEYS[1], ('x'):rep(2^20))\" 1 {q}jobs";
     for (int i = 1; i <= 26; ++i) ASSERT_EQ(client(push), ":" + std::to_string(i) + "\r\n");
     for (const std::string command : {"RENAME", "RENAMENX", "COPY"})

@@ -14,6 +14,17 @@ TEST(DeadlineExtensions, ExtendOnlyRequestsToThatPeerAndNotForEver) {
     EXPECT_FALSE(extensions.is_extended(2, 30'000, 90'000));
 }
 
+TEST(DeadlineExtensions, TheLongestWaitCountsFromTheLastProgressOfALongTransfer) {
+    DeadlineExtensions extensions;
+    extensions.extend(7, 1'000'000);
+    extensions.note_long_transfer(100'000);
+    EXPECT_TRUE(extensions.is_extended(7, 2000, 159'999));
+    EXPECT_FALSE(extensions.is_extended(7, 2000, 160'000));
+    extensions.note_promise(7, {1000, 100'000, true});
+    EXPECT_EQ(extensions.latest_start_ms(7, 2000), 100'000);
+    EXPECT_EQ(extensions.latest_start_ms(7, 999), 999);
+}
+
 TEST(DeadlineExtensions, ALateCommandStartsOnlyWhileItsSenderHasPromisedToWait) {
     DeadlineExtensions extensions;
     extensions.note_promise(2, {.since_ms = 10'000, .until_ms = 80'000});

@@ -384,9 +384,10 @@ TEST(Exchange, KeysLargerThanAPage) {
     EXPECT_EQ(a.all(), b.all());
 }
 
-TEST(Exchange, WhatNoFrameCanHoldStaysAndIsCounted) {
+TEST(Exchange, ACellAboveThePeersLimitStaysAndIsCounted) {
     FakeExchangeCopy a, b;
-    const std::string huge(64u << 20, 'H');
+    a.item_limit = b.item_limit = 1000;
+    const std::string huge(1000, 'H');
     a.set("{tag}mine", huge);
     b.set("{tag}theirs", huge);
     a.set("{tag}small", "s");

@@ -260,6 +260,12 @@ bool WriteOp::on_tick(int64_t now_ms) {
     if (knows_better || (!answered_ && is_of_older_ring())) restart();
     if (!ring_is_old_) send_again();
     if (hedged_ || now_ms - started_ms_ < kSilenceMs) return false;
+    // An owner that is still receiving a large write isn't silent, and more copies would slow it down.
+    const auto is_receiving = [&](const Target& target) {
+        return target.waiting && peers_.links.is_transferring(target.node, now_ms);
+    };
+    if (changes_.size() > peers_.cluster.most_written_bytes() && std::ranges::any_of(targets_, is_receiving))
+        return false;
     hedged_ = true;
     settle_if_met();
     for (size_t i = 0, n = targets_.size(); i < n; ++i)

@@ -101,6 +101,7 @@ class ShardSync::ExchangeOp final : public BusOp {
             if (disks_of(sync_.peers_).state_of(peer_) == DiskState::healthy) sent_ms_ = now;
             return now - sent_ms_ > kStepTimeoutMs && end(false);
         }
+        if (sent_ms_ != 0 && sync_.peers_.links.is_transferring(peer_, now)) sent_ms_ = now;
         if (sent_ms_ != 0 && now - sent_ms_ > kStepTimeoutMs) return end(false);
         return advance();
     }
@@ -479,6 +480,13 @@ constexpr size_t kHandOffBytes = 256 * 1024;
 constexpr unsigned kMostHandOffs = 64;
 constexpr size_t kMostBytesHeld = 4 << 20;
 
+/// A node outside the ring builds a collection in memory to hand it over.
+size_t max_offered_weight(const PeerLayer& peers) {
+    const auto maxmemory = static_cast<size_t>(peers.local.settings().maxmemory_bytes.load());
+    const size_t limit = peers.links.size_limits().collection_bytes;
+    return maxmemory == 0 ? limit : std::clamp(maxmemory / 8, kOneFrameLimits.collection_bytes, limit);
+}
+
 }  // namespace
 
 /// A batch of keys that aren't ours to keep, on its way to all who are to. Their cells are read when somebody
@@ -597,7 +605,7 @@ class ShardSync::HandOffOp final : public BusOp {
         };
         MissingTerms terms;
         if (!sync_.peers_.plans.topology().ring->is_member(sync_.cluster_.self))
-            terms.most_weight = kMostCollectionBytes;  // owners fetch from members only
+            terms.most_weight = max_offered_weight(sync_.peers_);  // owners fetch from members only
         read_missing_aside(sync_.peers_, keys_[0].name, terms,
                            [&peers = sync_.peers_, op = number, send](std::string_view whole) {
                                peers.ops.step(op, [&](BusOp&) { return send(whole); });

@@ -58,6 +58,11 @@ const MerkleForest& CellCopy::forest() const {
     return worker_.node.cluster->forest;
 }
 
+size_t CellCopy::max_item_bytes() const {
+    constexpr size_t kOneFrameItemBytes = size_t{63} << 20;
+    return peers_.links.was_older_than(peer_, kBusVersionPieces) ? kOneFrameItemBytes : ExchangeCopy::max_item_bytes();
+}
+
 void CellCopy::age_cold(int64_t now_ms) {
     const int64_t maxmemory = worker_.node.config.live.maxmemory_bytes.load();
     const int64_t bytes =
@@ -70,6 +75,8 @@ void CellCopy::age_cold(int64_t now_ms) {
     release_if_large(out_);
     if (worker_.index != 0) return;
     cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes));
+    // A fetch asks nothing while its last answer is on the way.
+    if (cells_.cluster().extensions.had_long_transfer(now_ms - PageSnapshots::kIdleMs)) return;
     cells_.cluster().snapshots->expire(cells_.store(), worker_.now_ms);
 }
 

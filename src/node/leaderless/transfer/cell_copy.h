@@ -35,6 +35,7 @@ class CellCopy final : public ExchangeCopy {
     void compare_with(NodeId peer) { peer_ = peer; }
     bool merge(std::string_view key, std::string_view cell) override;
     void fetch(std::span<const std::string_view> keys) override;
+    size_t max_item_bytes() const override;
 
     /// Visits every key of a slot, with its cell's digest. False: later.
     bool walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit);

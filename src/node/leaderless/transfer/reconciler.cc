@@ -57,7 +57,10 @@ class Reconciler::Op final : public BusOp {
         return ack.status == BusStatus::unlike && !claim_ ? push_whole() : fail();
     }
     bool on_peer_lost(NodeId peer) override { return peer == peer_ && !has_failed() && fail(); }
-    bool on_tick(int64_t) override { return phase_ == Phase::yielding && ask_head(); }
+    bool on_tick(int64_t now_ms) override {
+        if (has_failed()) return now_ms >= deadline_ms;  // a busy node doesn't extend the pause
+        return phase_ == Phase::yielding && ask_head();
+    }
     bool on_deadline() override { return has_failed() || fail(); }
 
   private:

@@ -210,8 +210,16 @@ void GroupDriver::send(GroupId group, NodeId to, std::string_view message, bool 
     if (link == nullptr) link = peers_.links.dialled(to);
     if (link == nullptr || link->version() < ConsensusMessage::kSince) return;
     // The group sends the entries again when it notices the gap.
-    if (message.size() > kLargestUrgentMessage && link->socket->queued_bytes() > kCongestedLinkBytes) return;
+    if (message.size() > kLargestUrgentMessage && link->socket->backlog_bytes() > kCongestedLinkBytes) return;
     append_message(peers_.links.frame_of(*link), ConsensusMessage{group, message});
+}
+
+bool GroupDriver::is_delayed(NodeId node) const {
+    return peers_.links.is_transferring(node, peers_.clock.now_ms());
+}
+
+void GroupDriver::on_entry_progress(int64_t elapsed_ms) {
+    peers_.cluster.loops.note_transfer(elapsed_ms, elapsed_ms);
 }
 
 bool GroupDriver::is_reachable(NodeId node) const {

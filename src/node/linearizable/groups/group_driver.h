@@ -72,6 +72,8 @@ class GroupDriver final : private GroupHost {
 
     void send(GroupId group, NodeId to, std::string_view message, bool is_reply) override;
     bool is_reachable(NodeId node) const override;
+    bool is_delayed(NodeId node) const override;
+    void on_entry_progress(int64_t elapsed_ms) override;
     void store(GroupId group, const Promise& promise) override { promises_.want(group, promise); }
 
     void follow_ring();

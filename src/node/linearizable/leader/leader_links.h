@@ -25,6 +25,11 @@ class LeaderLinks {
         if (loopback_.empty()) append_frame_head(loopback_, {});
         return &loopback_;
     }
+    bool is_too_large(LinkNumber number, size_t bytes) const {
+        if (__builtin_expect(bytes <= kOneFrameLimits.message_bytes(), 1)) return false;
+        const PeerLink* const link = links_.find(number);
+        return bytes > (link == nullptr ? kSizeLimits : size_limits_of(link->version())).message_bytes();
+    }
     /// False if a reply of this size must wait, because the link would be reset for its unsent bytes.
     bool takes(LinkNumber number, size_t bytes) const {
         if (__builtin_expect(bytes <= kUnpacedBytes, 1)) return true;

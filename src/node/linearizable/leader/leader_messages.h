@@ -17,9 +17,6 @@
 
 namespace torc {
 
-/// A command or a reply may have this size, so that a frame has room for it.
-inline constexpr size_t kMaxLeaderMessageBytes = size_t{60} << 20;
-
 /// Names the commands of one connection for one group. They are numbered from 1.
 struct StreamName {
     uint64_t actor = 0;   // of the origin's present run

@@ -3,7 +3,7 @@
 namespace torc {
 
 void SessionReplies::add(ReplyType type, uint64_t number, const Awaited& awaited, std::string_view bytes) {
-    if (__builtin_expect(bytes.size() > kMaxLeaderMessageBytes, 0) && link_ != kLoopbackLink)
+    if (links_.is_too_large(link_, bytes.size()))
         bytes = "-ERR the command was carried out, but its reply is too large for the cluster's bus\r\n";
     const Held reply{type, number, awaited, bytes.size()};
     if (held_.empty() && try_to_send(reply, bytes)) return;

@@ -74,7 +74,7 @@ class CommandStream {
         bodies_.truncate(body_bytes_);
         append_body(bodies_, options, command);
         staged_ = kind;
-        return bodies_.size() - body_bytes_ <= kMaxLeaderMessageBytes;
+        return bodies_.size() - body_bytes_ <= shared_.peers.links.size_limits().message_bytes();
     }
     /// Sends the staged command, whose reply becomes that of the client's current command.
     void send();

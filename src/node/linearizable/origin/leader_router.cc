@@ -73,7 +73,7 @@ Routed LeaderRouter::admit_parts(const RouteInput& in, std::span<const CommandPa
         if (!part.is_linearizable) continue;
         if (const auto way = find_way(in, group_of(part.request.shard), false, false); !way)
             return way.error();
-        if (part.request.commands.bytes().size() > kMaxLeaderMessageBytes)
+        if (part.request.commands.bytes().size() > parts_.peers.links.size_limits().message_bytes())
             return in.refuse(kTooLargeForLeader);
     }
     if (!may_change_data(in.spec())) return Routed::here;

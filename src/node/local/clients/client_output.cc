@@ -30,8 +30,7 @@ std::string_view excess_text(Excess excess) {
 
 void ClientCore::refresh_bounds() {
     const LiveSettings& live = thread.live;
-    bounds = feeder == nullptr ? output_bounds(live, *state)
-                               : internal_output_bounds(live, cluster.request.source.link != 0);
+    bounds = feeder == nullptr ? output_bounds(live, *state) : internal_output_bounds(live);
 }
 
 bool ClientCore::must_wait_for_reader() const {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "cluster/wire/bus_frame.h"
 #include "node/local/clients/client_memory.h"
 
 namespace torc {
@@ -48,9 +47,9 @@ OutputBounds output_bounds(const LiveSettings& live, const ClientState& client) 
     return bounds;
 }
 
-OutputBounds internal_output_bounds(const LiveSettings& live, bool over_bus) {
+OutputBounds internal_output_bounds(const LiveSettings& live) {
     OutputBounds bounds;
-    bounds.reply_bytes = std::min(setting_bytes(live.max_reply_bytes), over_bus ? kMaxBusFrame : SIZE_MAX);
+    bounds.reply_bytes = setting_bytes(live.max_reply_bytes);
     bounds.hold_bytes = OutputBounds::kHold;
     return bounds;
 }

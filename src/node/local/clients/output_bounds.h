@@ -41,8 +41,7 @@ inline const OutputLimit& output_limit_of(const LiveSettings& live, const Client
 }
 
 OutputBounds output_bounds(const LiveSettings& live, const ClientState& client);
-/// For a connection that runs commands for the node itself or a peer. It is never closed. `over_bus`: the
-/// reply has to fit into a frame.
-OutputBounds internal_output_bounds(const LiveSettings& live, bool over_bus);
+/// For a connection that runs commands for the node itself or a peer. It is never closed.
+OutputBounds internal_output_bounds(const LiveSettings& live);
 
 }  // namespace torc

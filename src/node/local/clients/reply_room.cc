@@ -8,12 +8,8 @@ namespace torc {
 void drop_large_reply(ClientCore& client, const CommandSpec& spec, size_t mark, const ReplyRoom& room) {
     client.reply.rewind(mark);
     if (room.closes) client.close_for(client.bounds.closed_for);
-    const auto max_bytes = static_cast<size_t>(client.thread.live.max_reply_bytes.load());
     const bool only_reads = (spec.flags & kReadonly) != 0 || (spec.flags & (kWrite | kRunsCommands)) == 0;
-    if (client.feeder != nullptr && client.bounds.reply_bytes < max_bytes && room.bytes < max_bytes)
-        client.reply.error(errors::kReplyExceedsBus);
-    else
-        client.reply.error(only_reads ? errors::kReplyTooLarge : errors::kReplyOfWriteTooLarge);
+    client.reply.error(only_reads ? errors::kReplyTooLarge : errors::kReplyOfWriteTooLarge);
 }
 
 }  // namespace torc

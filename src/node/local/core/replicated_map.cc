@@ -14,7 +14,7 @@ namespace {
 
 /// A node may be down for this long and still learn of a removal.
 constexpr uint64_t kRememberRemovedUs = 30ULL * 86400 * 1'000'000;
-constexpr size_t kMaxEntryNameBytes = 1 << 20, kMaxEntryTextBytes = 64 << 20;
+constexpr size_t kMaxEntryNameBytes = 1 << 20, kMaxEntryTextBytes = UINT32_MAX;
 
 }  // namespace
 

@@ -90,8 +90,9 @@ template <bool kShort>
             return client.reply.error(why);
         if (spec.keys.empty() || (spec.flags & kLocksScan) != 0)  // the cursor of CLUSTERSCAN counts as a key
             worker.run.walked_shards = client.cluster.request.walked_shards;
-        longest = std::min<int64_t>(longest, kMostCommandBytes);
-        largest = std::min<int64_t>(longest, kMostCollectionBytes);
+        const SizeLimits& limits = *worker.run.cells->size_limits;
+        longest = std::min(longest, static_cast<int64_t>(limits.command_bytes));
+        largest = std::min(longest, static_cast<int64_t>(limits.collection_bytes));
         if ((spec.categories & kCatStream) != 0 && !worker.run.known.empty())
             least_sequence = worker.coordinator->least_sequence(worker.run.known.front().shard());
     }

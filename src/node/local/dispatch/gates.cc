@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/script_flags.h"
-#include "bus/bus.h"
+#include "bus/size_limits.h"
 #include "bus/bus_message.h"
 #include "commands/connection/client_info.h"
 #include "commands/functions.h"
@@ -355,12 +355,19 @@ bool fits_one_cell(const WorkerCore& worker, DbId db, const CommandSpec& spec, A
     const bool copies_first_key =
         (spec.categories & kCatKeyspace) != 0 && (spec.flags & kMovableKeys) == 0 &&
         (spec.keys.size() == 2 || (spec.keys.size() == 1 && (spec.flags & kOtherDb) != 0));
+    if (__builtin_expect(worker.batch.byte_size() > kSizeLimits.command_bytes, 0) &&
+        (copies_first_key || (spec.flags & kDenyOom) != 0)) {
+        why = fmt::format("ERR a script or transaction can't write more than {} MB", kSizeLimits.command_bytes >> 20);
+        return false;
+    }
     if (!copies_first_key) return true;
     Store& store = worker.run.store;
     const CellName name(db, args[1]);
     const Record* const source = store.lookup(0, make_key_ref(name.view(), store.hash_seed())).record;
-    if (source == nullptr || !is_heavy_collection(source->value(), kMostCollectionBytes)) return true;
-    why = fmt::format("ERR a collection above {} MB can't be copied or renamed on a cluster", kMostCollectionBytes >> 20);
+    const size_t limit = std::clamp(static_cast<size_t>(worker.node.config.live.proto_max_bulk_bytes.load()),
+                                    kOneFrameLimits.collection_bytes, worker.run.cells->size_limits->collection_bytes);
+    if (source == nullptr || !is_heavy_collection(source->value(), limit)) return true;
+    why = fmt::format("ERR a collection above {} MB can't be copied or renamed on a cluster", limit >> 20);
     return false;
 }
 

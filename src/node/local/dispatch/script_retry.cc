@@ -1,5 +1,6 @@
 #include "node/local/dispatch/script_retry.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,14 +22,14 @@ struct HeldMessages {
         std::string channel, text;
     };
     std::vector<Message> messages;
-    size_t bytes = 0;  // at most CellUndo::kMaxBytes
+    size_t bytes = 0;  // at most CellUndo::max_bytes()
 };
 /// The messages of the script that this thread runs.
 thread_local HeldMessages held_messages;
 
 bool hold_message(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
     held_messages.bytes += sizeof(HeldMessages::Message) + args[1].size() + args[2].size();
-    if (held_messages.bytes > CellUndo::kMaxBytes) return false;
+    if (held_messages.bytes > worker.run.cells->undo.max_bytes()) return false;
     // Only a shard channel is routed like a key.
     const ChannelKind kind = spec.keys.empty() ? ChannelKind::channel : ChannelKind::shard;
     held_messages.messages.push_back({kind, std::string(args[1]), std::string(args[2])});
@@ -51,6 +52,13 @@ bool note_keys(WorkerCore& worker, const ClientState& client, const CommandSpec&
     return true;
 }
 
+/// A script may hold as much memory for its undo as for its reply. The restored cells share one log frame.
+size_t max_undo_bytes(const LiveSettings& live) {
+    constexpr size_t kMinBytes = size_t{64} << 20;
+    return std::clamp(static_cast<size_t>(live.max_reply_bytes.load()), kMinBytes,
+                      kSizeLimits.collection_bytes);
+}
+
 /// The transaction's own writes have spoiled its WATCH, which held when it began. Its keys were locked since.
 void watch_again(NodeCore& node, const std::shared_ptr<WatchState>& watch) {
     watch->dirty.store(false);
@@ -70,7 +78,7 @@ bool is_irreversible(const CommandSpec& spec) {
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
     if (holds_for_any(client, spec, runs_lua) &&
         (client.cluster.attempt.is_behind || worker.coordinator->may_switch()))
-        worker.run.cells->undo.begin();
+        worker.run.cells->undo.begin(max_undo_bytes(worker.node.config.live));
 }
 
 bool note_inner_command(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {

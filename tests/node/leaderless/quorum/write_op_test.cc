@@ -245,9 +245,10 @@ TEST_F(Writes, AcksDontOvertakeTheLog) {
     EXPECT_EQ(client_->take(), "+OK\r\n");
 }
 
-TEST_F(Writes, OneTooLargeForTheBusIsRefused) {
+TEST_F(Writes, OneTooLargeForAnOlderMemberIsRefused) {
     begin();
-    const std::string value(kMostCommandBytes, 'v');
+    link(kC, true, 0, kBusVersionPieces - 1);
+    const std::string value(kOneFrameLimits.command_bytes, 'v');
     const std::string reply =
         (*client_)("*3\r\n$3\r\nSET\r\n$" + std::to_string(key_.size()) + "\r\n" + key_ + "\r\n$" +
                    std::to_string(value.size()) + "\r\n" + value + "\r\n");
