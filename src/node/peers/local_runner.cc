@@ -56,10 +56,11 @@ void LocalRunner::run_deferred() {
     if (!deferred_.empty()) host_.post([] {});
 }
 
-/// Prefers the lane that is busy with this session, and then an idle one.
+/// Prefers the lane that is busy with this session or has called it, and then an idle one.
 LocalRunner::Lane& LocalRunner::lane_for(uint64_t session) {
     auto lane = std::ranges::find_if(lanes_, [session](const Lane& each) {
-        return session != 0 && each.session == session && each.executor != nullptr && !each.is_idle();
+        return session != 0 && each.session == session && each.executor != nullptr &&
+               (!each.is_idle() || each.executor->client().called_wait != nullptr);
     });
     if (lane == lanes_.end()) lane = std::ranges::find_if(lanes_, &Lane::is_idle);
     if (lane == lanes_.end())

@@ -164,7 +164,11 @@ TEST_F(ClusterWaits, ACoordinatorSaysThatOneIsBlockedAndThenOnlyCallsIt) {
     EXPECT_THAT(replies_to_b(), ElementsAre(BusStatus::blocked));
     push_a_job();
     EXPECT_THAT(replies_to_b(), ElementsAre(BusStatus::called));
-    EXPECT_EQ(jobs_left(), ":1\r\n");
+    Connection& reader = connect();
+    EXPECT_EQ(reader("TORC.WITH R one LLEN " + key_), "");
+    its_client_leaves();
+    settle();
+    EXPECT_EQ(reader.take(), ":1\r\n");
 }
 
 TEST_F(ClusterWaits, ARelayThatHasSaidSoDoesNotSendItAgainItself) {

@@ -139,7 +139,7 @@ struct ClientCore {
     void finish_key_wait();
     /// It was called: there may be elements, and it tries again.
     void retry_key_wait();
-    /// One that was called has run anew, with the reply at `mark`: if it took nothing, that's there for the next.
+    /// Ends the call of a command that was forwarded or refused instead of run. Its reply, if any, begins at `mark`.
     void end_call(size_t mark);
     /// Is its command one that would be given elements, now or later?
     bool awaits_elements() const;

@@ -1,5 +1,9 @@
 #include "node/local/clients/key_waits.h"
 
+#include <utility>
+
+#include "cluster/wire/slots.h"
+
 namespace torc {
 
 std::string KeyWaits::name_of(DbId db, std::string_view key) {
@@ -7,33 +11,99 @@ std::string KeyWaits::name_of(DbId db, std::string_view key) {
     return name.append(key);
 }
 
+void KeyWaits::insert(ByKey& table, const std::shared_ptr<KeyWait>& wait) {
+    for (const std::string& key : wait->keys)
+        table[name_of(wait->db, key)][wait->queue].emplace(wait->ticket, wait);
+}
+
+void KeyWaits::erase(ByKey& table, const KeyWait& wait) {
+    for (const std::string& key : wait.keys) {
+        const auto found = table.find(name_of(wait.db, key));
+        if (found == table.end()) continue;  // a key that was named twice
+        const auto queue = found->second.find(wait.queue);
+        if (queue == found->second.end()) continue;
+        queue->second.erase(wait.ticket);
+        if (queue->second.empty()) found->second.erase(queue);
+        if (found->second.empty()) table.erase(found);
+    }
+}
+
 void KeyWaits::add(const std::shared_ptr<KeyWait>& wait) {
     const std::lock_guard guard(mutex_);
-    wait->ticket = ++last_ticket_;
-    for (const std::string& key : wait->keys)
-        waits_[name_of(wait->db, key)][wait->queue].emplace(wait->ticket, wait);
+    if (wait->ticket == 0) wait->ticket = ++last_ticket_;
+    insert(waits_, wait);
     count_.fetch_add(1);
 }
 
 void KeyWaits::remove(const KeyWait& wait) {
     const std::lock_guard guard(mutex_);
-    for (const std::string& key : wait.keys) {
-        const auto found = waits_.find(name_of(wait.db, key));
-        if (found == waits_.end()) continue;  // a key that was named twice
-        const auto queue = found->second.find(wait.queue);
-        if (queue == found->second.end()) continue;
-        queue->second.erase(wait.ticket);
-        if (queue->second.empty()) found->second.erase(queue);
-        if (found->second.empty()) waits_.erase(found);
-    }
+    erase(waits_, wait);
     count_.fetch_sub(1);
 }
 
-bool KeyWaits::call(KeyWait& wait) {
-    if (!wait.take(KeyWait::State::called)) return false;
-    remove(wait);
+bool KeyWaits::call(KeyWait& wait, int64_t reserve_until_ns) {
+    {
+        // The wait's own thread may see the new state at once, and then call add() or release().
+        const std::lock_guard guard(mutex_);
+        if (!wait.take(KeyWait::State::called)) return false;
+        erase(waits_, wait);
+        count_.fetch_sub(1);
+        if (reserve_until_ns != 0) {
+            wait.reserves_until_ns = reserve_until_ns;
+            insert(reservations_, wait.shared_from_this());
+            for (const std::string& key : wait.keys) ++reserved_in_[shard_of(key_slot(key))];
+            ++holders_;
+        }
+    }
     wait.handle->wake();
     return true;
+}
+
+void KeyWaits::release(KeyWait& wait) {
+    std::vector<std::shared_ptr<WakeHandle>> paused;
+    {
+        const std::lock_guard guard(mutex_);
+        if (wait.reserves_until_ns.exchange(0) == 0) return;
+        erase(reservations_, wait);
+        for (const std::string& key : wait.keys) --reserved_in_[shard_of(key_slot(key))];
+        --holders_;
+        paused.swap(wait.paused_behind);
+    }
+    for (const std::shared_ptr<WakeHandle>& handle : paused) handle->wake();
+}
+
+void KeyWaits::wake_at_release(KeyWait& holder, std::shared_ptr<WakeHandle> handle) {
+    std::unique_lock lock(mutex_);
+    if (holder.reserves_until_ns != 0) {
+        holder.paused_behind.push_back(std::move(handle));
+    } else {
+        lock.unlock();
+        handle->wake();
+    }
+}
+
+/// Holders run in the order of their tickets, so a command that waits for the last is woken only once.
+std::shared_ptr<KeyWait> KeyWaits::holder_of(DbId db, std::string_view key, const KeyWait* own,
+                                             int64_t now_ns) const {
+    const std::lock_guard guard(mutex_);
+    const auto found = reservations_.find(name_of(db, key));
+    if (found == reservations_.end()) return nullptr;
+    for (const auto& [queue, holders] : found->second) {
+        if (own != nullptr && queue != own->queue) continue;
+        const auto end = own == nullptr ? holders.end() : holders.lower_bound(own->ticket);
+        for (auto holder = std::make_reverse_iterator(end); holder != holders.rend(); ++holder)
+            if (holder->second->reserves_at(now_ns)) return holder->second;
+    }
+    return nullptr;
+}
+
+std::shared_ptr<KeyWait> KeyWaits::any_holder(int64_t now_ns) const {
+    const std::lock_guard guard(mutex_);
+    for (const auto& [name, queues] : reservations_)
+        for (const auto& [queue, holders] : queues)
+            for (const auto& [ticket, holder] : holders)
+                if (holder->reserves_at(now_ns)) return holder;
+    return nullptr;
 }
 
 std::vector<std::shared_ptr<KeyWait>> KeyWaits::firsts(DbId db, std::string_view key) const {

@@ -28,9 +28,10 @@ enum class PauseReason : uint8_t {
     ring,         // the keys are changing their level or group
     disk,         // a replica with a better disk is about to take over
     flush,        // this thread is in the middle of a large flush
+    waiter,       // a key is reserved for a blocked client that has been called
 };
 inline constexpr auto kPauseReasonNames = std::to_array<std::string_view>(
-    {"handover", "coordinator", "catch_up", "replica", "leader", "ring", "disk", "flush"});
+    {"handover", "coordinator", "catch_up", "replica", "leader", "ring", "disk", "flush", "waiter"});
 
 /// A command's first pause for one reason, by the list's own clock.
 struct PauseTime {

@@ -49,8 +49,8 @@ ClientCore::ClientCore(WorkerCore& worker_core, ClientPort& client_port,
 ClientCore::~ClientCore() {
     if (pause == Pause::lock) handle->unpark(worker.node.store->shard_lock(parked_at));
     if (key_wait != nullptr && key_wait->take(KeyWait::State::ended)) worker.node.key_waits.remove(*key_wait);
-    if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) call_next(worker, *key_wait);
-    if (called_wait != nullptr) call_next(worker, *called_wait);
+    if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) pass_call_on(worker, key_wait);
+    if (called_wait != nullptr) pass_call_on(worker, called_wait);
     handle->detach();
     replies->detach();
     if (worker.coordinator != nullptr) worker.coordinator->forget(*this);
@@ -353,9 +353,12 @@ void ClientCore::retry_key_wait() {
 void ClientCore::end_call(size_t mark) {
     if (__builtin_expect(called_wait == nullptr, 1) || !retry.empty()) return;
     const std::shared_ptr<KeyWait> wait = std::exchange(called_wait, nullptr);
-    // A pop with several keys may have taken from another one than it was called for.
-    const bool had_choice = key_wait == nullptr && wait->keys.size() > 1 && (wait->spec->flags & kWrite) != 0;
-    if (had_choice || (output.size() > mark && output.data()[mark] == '-')) call_next(worker, *wait);
+    // A pop with several keys may take from another one than it was called for.
+    const bool had_choice = wait->keys.size() > 1 && (wait->spec->flags & kWrite) != 0;
+    if (had_choice || (output.size() > mark && output.data()[mark] == '-'))
+        pass_call_on(worker, wait);
+    else
+        worker.node.key_waits.release(*wait);
 }
 
 bool ClientCore::awaits_elements() const {

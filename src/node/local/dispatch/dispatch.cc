@@ -24,6 +24,7 @@
 #include "node/local/dispatch/gates.h"
 #include "node/local/dispatch/migration.h"
 #include "node/local/dispatch/refusals.h"
+#include "node/local/dispatch/reserved_keys.h"
 #include "node/local/dispatch/script_retry.h"
 #include "node/local/dispatch/serve_waits.h"
 #include "node/local/dispatch/short_path.h"
@@ -50,14 +51,19 @@ Outcome ask_others(WorkerCore& worker, ClientCore& client, const Prepared& comma
     return Outcome::again;
 }
 
-/// For a command that can't run on this node after all.
-Outcome route_again(WorkerCore& worker, ClientCore& client) {
+/// Gives up the locks and the fetched records of a command that will be routed again.
+Outcome abandon_attempt(WorkerCore& worker, ClientCore& client) {
     worker.run.pages.cold.fetch = nullptr;
     if (!client.fetch.idle()) end_fetch(worker, client);
     worker.locks.release();
+    return Outcome::again;
+}
+
+/// For a command that can't run on this node after all.
+Outcome route_again(WorkerCore& worker, ClientCore& client) {
     client.pause = Pause::retry;
     client.handle->wake();
-    return Outcome::again;
+    return abandon_attempt(worker, client);
 }
 
 // ---- running. With kShort, these steps leave out what the short path has excluded (short_path.h).
@@ -374,6 +380,9 @@ template <bool kShort>
     if (!kShort && !command.one_key && want_exact_counts(worker, client, spec))
         return start_fetch(worker, client);
     if (has_moved_pages && !lock_page_homes(worker, client, other_dbs)) return park(worker, client, command);
+    if (!kShort && __builtin_expect(worker.node.key_waits.has_reservations(), 0) &&
+        pause_for_reserved_keys(worker, client, spec))
+        return abandon_attempt(worker, client);
     if (!kShort && __builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
         return route_again(worker, client);
     if (__builtin_expect(command.same_key != 0, 0)) prefetch_pages(worker, command);
@@ -405,8 +414,11 @@ template <bool kShort>
     if (__builtin_expect(!client.fetch.idle(), 0)) end_fetch(worker, client);
     worker.short_path.ticks = account(worker, client, spec, args, timing, mark, errors_before, command.end);
     if (!kShort) apply_reply_mode(client, answers_by_pushes(spec) ? client.reply.position() : mark);
-    if (!kShort && __builtin_expect(worker.coordinator != nullptr, 0))
+    if (!kShort && __builtin_expect(worker.coordinator != nullptr, 0)) {
         worker.coordinator->ran(client, command, args, mark, seen, appended);
+        if (__builtin_expect(!run.ready.empty() || client.called_wait != nullptr, 0))
+            call_under_locks(worker, client, spec);
+    }
     if (!kShort && !command.one_key) worker.locks.release();
     if (__builtin_expect(!run.ready.empty() || !run.ready_dbs.empty(), 0)) {
         serve_waits(worker);

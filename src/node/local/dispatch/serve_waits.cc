@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/buffer.h"
+#include "cluster/wire/slots.h"
 #include "commands/blocking.h"
 #include "commands/call.h"
 #include "commands/command_table.h"
@@ -30,6 +32,17 @@ namespace {
 
 using State = KeyWait::State;
 
+/// Another node gets this long to send a called command again.
+constexpr int64_t kCallTimeoutNs = 500'000'000;
+/// A reservation outlasts its call until a timer tick has called the next waiters.
+constexpr int64_t kReservationNs = kCallTimeoutNs + 250'000'000;
+/// For those next waiters, some of which may belong to the same silent node.
+constexpr int64_t kShortReservationNs = 100'000'000;
+
+bool moves_element(const KeyWait& wait) {
+    return wait.spec->keys.size() == 2;
+}
+
 ValueType awaited_type(const KeyWait& wait) {
     const uint64_t family = wait.spec->categories;
     return (family & kCatStream) != 0      ? ValueType::stream
@@ -45,9 +58,8 @@ bool reads_in_group(const KeyWait& wait) {
 /// Only a value of its own type serves a command: under the key that was written, or the source of a move.
 bool met_another_type(WorkerCore& worker, const KeyWait& wait, std::string_view key) {
     if (!wait.reply.starts_with("-WRONGTYPE") || reads_in_group(wait)) return false;
-    const bool moves = wait.spec->keys.size() == 2;
-    const auto at =
-        moves ? worker.run.known.begin() : std::ranges::find(worker.run.known, key, &KeyRef::bytes);
+    const auto at = moves_element(wait) ? worker.run.known.begin()
+                                        : std::ranges::find(worker.run.known, key, &KeyRef::bytes);
     const Lookup found = worker.run.store.lookup(worker.run.store.physical_db(wait.db), *at);
     return found.state != Lookup::State::resident || found.record->type() != awaited_type(wait);
 }
@@ -201,7 +213,7 @@ void walk_waits(const KeyWaits& waits, std::string_view key, Waits firsts, const
     }
 }
 
-/// Removes the queues of groups that have read everything: a reader that is called in vain loses its turn.
+/// Removes the queues of groups that have read everything, whose readers would be called in vain.
 void drop_idle_groups(Store& store, SlotId slot, const CellView& cell, Waits& firsts) {
     const auto owner = page_owner(ValueType::cell, cell.bytes());
     StoredPages stored(store, slot, owner ? owner->collection : 0);
@@ -232,9 +244,14 @@ std::optional<ValueType> look_at_cell(Store& store, const KeyRef& key, Waits& fi
     return std::nullopt;
 }
 
-/// Returns false if the command no longer waits.
-bool call_wait(KeyWaits& waits, KeyWait& wait) {
-    return !wait.handle->peer_left() && waits.call(wait);
+/// Calls the command if a value of that type under the key concerns it, and returns true if so. `reserve_ns`
+/// is the longest that its keys stay reserved, and may be 0.
+bool call_wait(WorkerCore& worker, KeyWait& wait, std::string_view key, std::optional<ValueType> type,
+               int64_t reserve_ns) {
+    if (type != awaited_type(wait) && !reads_in_group(wait)) return false;
+    if ((moves_element(wait) && key != wait.keys.front()) || wait.handle->peer_left()) return false;
+    const int64_t until_ns = reserve_ns == 0 ? 0 : worker.node.environment.clock.monotonic_ns() + reserve_ns;
+    return worker.node.key_waits.call(wait, until_ns);
 }
 
 /// Calls the whole queue that `silent` has left, if the key still has something for it. Any number of the
@@ -252,29 +269,34 @@ bool call_rest_of_queue(WorkerCore& worker, const KeyWait& silent, const std::st
     const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
     worker.locks.release();
     walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
-        if (type == awaited_type(wait) || reads_in_group(wait)) call_wait(waits, wait);
+        call_wait(worker, wait, key, type, kShortReservationNs);
         return Next::wait;
     });
     return true;
 }
 
-/// On a cluster: see key_waits.h.
-void call_waiting(WorkerCore& worker, DbId db, const std::string& key) {
-    KeyWaits& waits = worker.node.key_waits;
+/// On a cluster: see key_waits.h. The key's shard must be locked.
+void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, int64_t reserve_ns) {
+    const KeyWaits& waits = worker.node.key_waits;
     Waits firsts = waits.firsts(db, key);
     if (firsts.empty()) return;
     const CellName name(db, key);
     const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
-    if (!worker.locks.try_take_one(at.shard())) return serve_later(worker, db, key);
     const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
-    worker.locks.release();
     walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
-        const ValueType wanted = awaited_type(wait);
-        if (type != wanted && !reads_in_group(wait)) return Next::wait;
-        if (!call_wait(waits, wait)) return Next::wait;
-        if (wanted != ValueType::stream) return Next::none;
+        if (!call_wait(worker, wait, key, type, reserve_ns)) return Next::wait;
+        if (awaited_type(wait) != ValueType::stream) return Next::none;
         return wait.queue.kind == KeyWait::Kind::of_group ? Next::queue : Next::wait;
     });
+}
+
+/// Returns false if another thread holds the shard.
+bool lock_and_call(WorkerCore& worker, DbId db, const std::string& key, int64_t reserve_ns) {
+    if (worker.node.key_waits.firsts(db, key).empty()) return true;
+    if (!worker.locks.try_take_one(shard_of(key_slot(key)))) return false;
+    call_first_waiters(worker, db, key, reserve_ns);
+    worker.locks.release();
+    return true;
 }
 
 Next serve(WorkerCore& worker, KeyWait& wait, const std::string& key) {
@@ -302,7 +324,11 @@ Next serve(WorkerCore& worker, KeyWait& wait, const std::string& key) {
 }
 
 void serve_key(WorkerCore& worker, DbId db, const std::string& key) {
-    if (worker.coordinator != nullptr) return call_waiting(worker, db, key);
+    if (worker.coordinator != nullptr) {
+        // After a merge the waiters will probably run on another node, so they reserve nothing here.
+        if (!lock_and_call(worker, db, key, 0)) serve_later(worker, db, key);
+        return;
+    }
     const KeyWaits& waits = worker.node.key_waits;
     walk_waits(waits, key, waits.firsts(db, key), [&](KeyWait& wait) { return serve(worker, wait, key); });
 }
@@ -334,6 +360,10 @@ void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& s
     wait->handle = client.handle;
     wait->again_ms = again_ms(client.state->block);
     if (client.waits_until) client.state->block.deadline_ms = *client.waits_until;
+    if (const auto& called = client.called_wait; called != nullptr && called->keys == wait->keys) {
+        wait->ticket = called->ticket;  // it was called in vain
+        worker.node.key_waits.release(*std::exchange(client.called_wait, nullptr));
+    }
     worker.node.key_waits.add(wait);
     client.key_wait = std::move(wait);
     if (worker.coordinator != nullptr) worker.coordinator->tell_blocked(client);
@@ -343,11 +373,40 @@ void call_next(WorkerCore& worker, const KeyWait& wait) {
     for (const std::string& key : wait.keys) serve_later(worker, wait.db, key);
 }
 
+void pass_call_on(WorkerCore& worker, std::shared_ptr<KeyWait> wait) {
+    worker.host.post([&worker, wait = std::move(wait)] {
+        const int64_t reserve_ns = wait->reserves_until_ns == 0 ? 0 : kReservationNs;
+        const auto call = [&](const std::string& key) {
+            return lock_and_call(worker, wait->db, key, reserve_ns);
+        };
+        if (worker.scripting == nullptr && std::ranges::all_of(wait->keys, call))
+            worker.node.key_waits.release(*wait);
+        else
+            pass_call_on(worker, wait);
+    });
+}
+
+void call_under_locks(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    if ((spec.flags & kInternal) != 0) return;
+    worker.frame.close();
+    auto& ready = worker.run.ready;
+    const std::shared_ptr<KeyWait> own = std::exchange(client.called_wait, nullptr);
+    // It may have failed, or taken from another key than it was called for.
+    if (own != nullptr && (own->spec->flags & kWrite) != 0)
+        for (const std::string& key : own->keys) ready.emplace_back(own->db, key);
+    std::set<std::pair<DbId, std::string>> seen;
+    for (auto& noted : std::exchange(ready, {})) {
+        if (!seen.insert(noted).second) continue;
+        if (worker.locks.holds(shard_of(key_slot(noted.second))))
+            call_first_waiters(worker, noted.first, noted.second, kReservationNs);
+        else
+            ready.push_back(std::move(noted));
+    }
+    if (own != nullptr) worker.node.key_waits.release(*own);
+}
+
 void begin_remote_call(WorkerCore& worker, ClientCore& client) {
-    constexpr int64_t kCallTimeoutNs = 500'000'000;
-    KeyWait& wait = *client.called_wait;
-    if (wait.queue.kind == KeyWait::Kind::claiming) return;  // such readers are all called at once
-    wait.call_expires_ns = worker.node.environment.clock.monotonic_ns() + kCallTimeoutNs;
+    client.called_wait->call_expires_ns = worker.node.environment.clock.monotonic_ns() + kCallTimeoutNs;
     worker.wait_for_time(client);
 }
 
@@ -356,10 +415,11 @@ void check_remote_call(WorkerCore& worker, ClientCore& client) {
     if (wait.call_expires_ns == 0) return;
     const auto call_rest = [&](const std::string& key) { return call_rest_of_queue(worker, wait, key); };
     const bool has_expired = worker.node.environment.clock.monotonic_ns() >= wait.call_expires_ns;
-    if (has_expired && std::ranges::all_of(wait.keys, call_rest))
-        wait.call_expires_ns = 0;
-    else
-        worker.wait_for_time(client);
+    const bool all_were_called = wait.queue.kind == KeyWait::Kind::claiming;
+    if (!has_expired || !(all_were_called || std::ranges::all_of(wait.keys, call_rest)))
+        return worker.wait_for_time(client);
+    wait.call_expires_ns = 0;
+    worker.node.key_waits.release(wait);
 }
 
 void serve_waits_later(WorkerCore& worker) {

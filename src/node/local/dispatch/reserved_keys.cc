@@ -1,0 +1,71 @@
+#include "node/local/dispatch/reserved_keys.h"
+
+#include <algorithm>
+
+#include "cluster/wire/cell_name.h"
+#include "keyspace/cells/internal_commands.h"
+#include "node/local/dispatch/command_keys.h"
+
+namespace torc {
+namespace {
+
+bool may_take_elements(const CommandSpec& spec) {
+    const auto deletes = [](const KeySpec& keys) { return (keys.flags & kKeyDelete) != 0; };
+    return (spec.flags & kWrite) != 0 &&
+           (may_wait_for_elements(spec) || std::ranges::any_of(spec.keys, deletes));
+}
+
+bool finds_its_own_keys(const CommandSpec& spec) {
+    return walks_keys(spec) || runs_script(spec) || &spec == &kFlushShardCommand;
+}
+
+int64_t reservation_timeout_ms(const WorkerCore& worker, const ClientCore& client) {
+    // A command without keys waits for all reservations, and a busy node always has some.
+    const int64_t most_ms = worker.run.known.empty() ? 200 : 1000;
+    const int64_t deadline_ms = client.cluster.request.deadline_ms;
+    if (deadline_ms == 0) return most_ms;
+    const int64_t margin_ms = worker.node.config.live.cluster_request_timeout_ms.load() / 2;
+    return std::min(most_ms, deadline_ms - worker.now_ms - margin_ms);
+}
+
+/// `holder` and `budget` may be null.
+bool pause_behind(WorkerCore& worker, ClientCore& client, const std::shared_ptr<KeyWait>& holder,
+                  WaitBudget* budget) {
+    if (holder == nullptr) return false;
+    const Clock& clock = worker.node.environment.clock;
+    const int64_t since_ns = clock.monotonic_ns();
+    if (budget != nullptr && budget->is_spent(since_ns)) return false;
+    const auto is_over = [holder, budget, &clock, since_ns] {
+        const int64_t now_ns = clock.monotonic_ns();
+        if (holder->reserves_at(now_ns)) return false;
+        if (budget != nullptr) budget->spend(now_ns - since_ns, now_ns);
+        return true;
+    };
+    if (!worker.paused.pause(client, PauseReason::waiter, is_over, reservation_timeout_ms(worker, client)))
+        return false;
+    worker.node.key_waits.wake_at_release(*holder, client.handle);
+    return true;
+}
+
+}  // namespace
+
+bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    KeyWaits& waits = worker.node.key_waits;
+    const Clock& clock = worker.node.environment.clock;
+    if (worker.run.known.empty()) {
+        // A walk that has begun to read from disk goes on.
+        return client.fetch.idle() && holds_for_any(client, spec, finds_its_own_keys) &&
+               pause_behind(worker, client, waits.any_holder(clock.monotonic_ns()), &waits.budget_of_walks());
+    }
+    const KeyWait* const own = client.called_wait.get();
+    if ((spec.flags & kInternal) != 0 || (own != nullptr && (spec.flags & kWrite) == 0)) return false;
+    return std::ranges::any_of(worker.run.known, [&](const KeyRef& name) {
+        if (!waits.has_reservations(name.shard())) return false;
+        const DatabaseKey key = split_cell_name(name.bytes);
+        const bool takes = holds_for_any(client, spec, may_take_elements);
+        return pause_behind(worker, client, waits.holder_of(key.db, key.key, own, clock.monotonic_ns()),
+                            takes ? nullptr : &waits.budget_of(name.shard()));
+    });
+}
+
+}  // namespace torc
