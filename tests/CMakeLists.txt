@@ -42,7 +42,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     OtherModes/LargeFrames.* Common/LargeFrames.ATransfer*
     ClusterWalks.SortAcross* ClusterWalks.ALargeFlush* */FailedClusterReads.A* PartialCopies.*LoneReplica*
     Levels/DiskFaults.ARestartEnds* Quorum/FailedLogs.* Levels/DiskFaults.ANodeThatHangs*/Linearizable
-    Levels/DiskFaults.APauseOr* Levels/DiskFaults.NoNodeYields*
+    Levels/DiskFaults.APauseOr* Levels/DiskFaults.NoNodeYields* OtherModes/CommandOrder.*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.* ClockSteps.*AreDown
     LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*
     InterruptedDrain.* LargeCollections.CopiesHave* Threads/FreezeRaces.*/1 Matrix/*_Other_*_3 Matrix/*_All_*_3 Matrix/*_1)

@@ -28,9 +28,9 @@ std::optional<std::string> moved_to(const Peer* peer, SlotId slot) {
 }
 
 /// A read whose digests differ runs again, and must not see a write that its client has sent after it. A
-/// write of anything but one key may reach beyond `shard`.
+/// write of anything but one key may reach beyond `shard`, and so may a client that the write wakes.
 bool may_overtake_read(const RouteInput& in, ShardId shard) {
-    const bool stays_in_shard = in.command.one_key && !runs_script(in.spec());
+    const bool stays_in_shard = in.command.one_key && !runs_script(in.spec()) && !may_add_elements(in.spec());
     return std::ranges::any_of(in.client.cluster.reads, [&](ShardId read) {
         return !stays_in_shard || read == shard || read == ReadUnderWay::kAnyShard;
     });
@@ -185,6 +185,7 @@ bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
 /// the coordinator, which sees each write first, if
 ///   - the client watches keys: it must not read something older than what the coordinator watches,
 ///   - earlier commands of the client are on their way there, which it must not overtake,
+///   - the client has just pushed, and this copy may show an element that is reserved for a blocked client,
 ///   - keys are evicted, since the coordinator chooses them by the reads that it sees,
 ///   - replicas differed lately, as they do for a key that is written all the time: each read would run
 ///   twice,
@@ -194,6 +195,9 @@ bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, S
                               Consistency level) const {
     if (level == Consistency::one) return replicas.self_owns() && !replicas.self_yields();
     const ClientCore& client = in.client;
+    if ((in.spec().categories & (kCatList | kCatSortedSet | kCatStream | kCatKeyspace)) != 0 &&
+        peers_.clock.now_ms() < client.cluster.may_reserve_until_ms)
+        return false;
     return replicas.all_near && replicas.owners == peers_.plans.ring().state().members.size() &&
            peers_.cluster.settled(shard) && client.cluster.forwards == 0 && client.cluster.watch.node == 0 &&
            client.state->watch == nullptr && !peers_.local.evicts() && !runs_script(in.spec()) &&

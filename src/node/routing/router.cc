@@ -10,6 +10,7 @@
 #include "keyspace/key_refused.h"
 #include "node/leaderless/quorum/join_op.h"
 #include "node/local/clients/key_waits.h"
+#include "node/routing/pipeline_step.h"
 #include "node/routing/walk_admission.h"
 
 namespace torc {
@@ -21,6 +22,10 @@ constexpr size_t kMaxForwardedBytes = size_t{4} << 20;
 
 bool uses_data(const CommandSpec& spec) {
     return !spec.keys.empty() || spans_keyspace(spec) || runs_script(spec) || runs_queue(spec);
+}
+
+bool may_wake_waiters(const CommandSpec& spec) {
+    return may_add_elements(spec) || runs_script(spec);
 }
 
 KeyRouter::Access read_or_write(bool write) {
@@ -90,6 +95,19 @@ inline Routed Router::admit(const RouteInput& in) {
     if (__builtin_expect(state.forwards != 0, 0) && !state.attempt.joined &&
         !state.may_follow(rules_.is_write(in), peers_.plans.topology().version))
         return in.wait_for_replies();
+    return in.is_from_client() && !state.attempt.joined ? admit_to_pipeline(in) : Routed::here;
+}
+
+inline Routed Router::admit_to_pipeline(const RouteInput& in) {
+    // With a round trip for each push, the cluster would fall behind a primary that it replicates.
+    if (concerns_connection_only(in.spec()) || in.client.state->source_epoch != 0) return Routed::here;
+    constexpr int64_t kLongestReservationMs = 1000;
+    if (holds_for_any(in.client, in.spec(), may_wake_waiters))
+        in.client.cluster.may_reserve_until_ms = peers_.clock.now_ms() + kLongestReservationMs;
+    PipelineOrder& order = in.client.cluster.pipeline;
+    const PipelineStep step = pipeline_step_of(in, rules_, peers_.plans, *levels_);
+    if (!in.client.replies->empty()) return order.try_add(step) ? Routed::here : in.wait_for_replies();
+    order.begin(step);
     return Routed::here;
 }
 

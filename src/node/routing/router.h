@@ -9,8 +9,8 @@
 //
 // On a ring with linearizable keys, LevelRouting looks at the command before these.
 //
-// A connection's commands take effect in their order, wherever they run. A command that could overtake an
-// earlier one waits for that one's reply.
+// A command that must not overtake the earlier ones of its connection waits for their replies
+// (pipeline_step.h).
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -23,7 +23,7 @@
 namespace torc {
 
 /// The Router's calls into node/linearizable, on a ring that has linearizable keys.
-/// Each call returns nothing if the Router is to go on with the command.
+/// The route functions return nothing if the Router is to go on with the command.
 class LevelRouting {
   public:
     virtual ~LevelRouting() = default;
@@ -31,6 +31,8 @@ class LevelRouting {
     /// origin.
     virtual std::optional<Routed> route_unadmitted(const RouteInput& in) = 0;
     virtual std::optional<Routed> route(const RouteInput& in) = 0;
+    /// The path of a command on linearizable keys of this shard.
+    virtual CommandPath path_of(ShardId shard) = 0;
 };
 
 class Router {
@@ -61,6 +63,7 @@ class Router {
   private:
     Routed admit(const RouteInput& in);
     Routed admit_from_client(const RouteInput& in);
+    Routed admit_to_pipeline(const RouteInput& in);
     Routed admit_unnamed_keys(const RouteInput& in);
     Routed route_by_keys(const RouteInput& in);
 

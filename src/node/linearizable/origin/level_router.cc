@@ -40,6 +40,14 @@ LevelRouter::Keys LevelRouter::keys_of(const RouteInput& in) const {
     return keys;
 }
 
+CommandPath LevelRouter::path_of(ShardId shard) {
+    GroupViews& views = parts_.leaders.views();
+    const GroupId group = views.group_of(shard);
+    if (group != kGroupOfAllShards && views.leadership(group).term.node == parts_.peers.cluster.self)
+        return {CommandPath::To::own_groups};
+    return {CommandPath::To::group, group};
+}
+
 std::optional<Routed> LevelRouter::route_unadmitted(const RouteInput& in) {
     if (LinearizableClient* const state = in.client.cluster.linearizable.get()) {
         if (state->session != nullptr) return state->session->route(in);

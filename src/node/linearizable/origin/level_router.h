@@ -16,6 +16,7 @@ class LevelRouter final : public LevelRouting {
 
     std::optional<Routed> route_unadmitted(const RouteInput& in) override;
     std::optional<Routed> route(const RouteInput& in) override;
+    CommandPath path_of(ShardId shard) override;
     LeaderRouter& to_leader() { return to_leader_; }
 
   private:

@@ -17,6 +17,7 @@
 #include "consensus/position.h"
 #include "keyspace/cluster_state/pinned_copies.h"
 #include "node/local/clients/paused_clients.h"
+#include "node/local/clients/pipeline_order.h"
 #include "node/local/clients/request_policy.h"
 
 namespace torc {
@@ -143,6 +144,8 @@ struct ClusterClient {
     }
 
     // ---- the connection: its commands take effect in their order, wherever they run
+    PipelineOrder pipeline;
+    int64_t may_reserve_until_ms = 0;  // monotonic: its last push may have reserved keys until then (key_waits.h)
     uint32_t forwards = 0;          // under way
     size_t forwarded_bytes = 0;     // of those that went out one by one, as an executor counts them
     uint64_t forwards_version = 0;  // of the topology they were sent by
