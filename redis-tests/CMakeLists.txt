@@ -46,7 +46,7 @@ if(TARGET torc-server)
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes --peers 2
       --server-arg --cluster-linearizable --server-arg yes --timeout-ms 20000
       --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt
-      --skip ${CMAKE_CURRENT_SOURCE_DIR}/one-coordinator.txt --skip ${CMAKE_CURRENT_SOURCE_DIR}/linearizable.txt ${cases})
+      --skip ${CMAKE_CURRENT_SOURCE_DIR}/one-coordinator.txt ${cases})
   torc_test(NAME compat.random LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --seed 1 --count 1000)
   torc_test(FULL NAME compat.newer-commands LABELS compat TIMEOUT 900

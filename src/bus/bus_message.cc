@@ -397,9 +397,9 @@ std::optional<ForwardReply> decode_forward_reply(std::string_view body) {
     WireReader reader(body);
     ForwardReply message;
     message.op = reader.u64();
-    message.status = read_status(reader, BusStatus::blocked);
+    message.status = read_status(reader, BusStatus::trace);
     const bool of_merges = message.status == BusStatus::partly || message.status == BusStatus::doubted ||
-                           message.status == BusStatus::unlike;
+                           message.status == BusStatus::unlike || message.status == BusStatus::concurrent;
     if (!reader.ok() || of_merges) return std::nullopt;
     message.bytes = reader.rest();
     return message;

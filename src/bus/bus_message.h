@@ -68,6 +68,7 @@ enum class BusStatus : uint8_t {
     unlike = 8,     // a patch isn't of what is here: send the whole
     blocked = 9,    // a forward found nothing, and takes nothing unless it is sent again. Another reply follows
     concurrent = 10,  // a write was joined, but isn't acknowledged: it was made without another coordinator's
+    trace = 11,       // the bytes are a forward's trace (stats/command_trace.h). Another reply follows
 };
 
 /// Bytes of a message before its body.

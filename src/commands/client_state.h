@@ -37,6 +37,7 @@ struct Block {
         backup,    // Persistence::backups_ended() > arguments[0] ends it too
         elements,  // the command run anew ends it, once a key of its may hold something (commands/blocking.h)
         repair,    // ClusterView::repair_report(arguments[0]) ends it too
+        script_kill,  // Scripts::outcome_on_peers(arguments[0]) ends it too
         founding,  // ClusterView::founding_outcome(arguments[0]) ends it too
         level_change,  // ClusterView::level_change_outcome(arguments[0]) ends it too
     };

@@ -77,7 +77,7 @@ enum CommandFlag : uint64_t {
     kShutsDown = 1ull << 39,      // saves first unless NOSAVE or ABORT is given, so a busy script prevents it
     kKeepsCaching = 1ull << 49,   // doesn't use up a preceding CLIENT CACHING
     kCountsKeys = 1ull << 31,     // after a start it waits until the keys in tables are counted
-    kChangesConnection = 1ull << 30,  // its user, protocol, name, mode or subscriptions: it is never forwarded
+    kChangesConnection = 1ull << 30,  // in a way that affects later commands: it is never forwarded
     kRunsOnNamedNode = 1ull << 50,   // TORC.ON may send it; it must not ask whether its client is local
     kAlwaysReplicated = 1ull << 51,  // `replicate` is called although no key has changed
     // Channels, for ACL checks.

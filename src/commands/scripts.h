@@ -42,9 +42,14 @@ class Scripts {
     };
     virtual std::optional<Running> running() const = 0;
 
+    /// The values of this and of Kind are a part of the bus protocol.
     enum class Kill : uint8_t { done, nothing_runs, has_written, other_kind };
     /// Stops the running script if it is of this kind and hasn't written.
     virtual Kill kill(Kind kind) = 0;
+    /// Asks the other nodes to do so. Returns the request's number, or 0 if there are none.
+    virtual uint64_t kill_on_peers(Kind kind) = 0;
+    /// Returns nothing while answers to that request are missing.
+    virtual std::optional<Kill> outcome_on_peers(uint64_t request) const = 0;
 };
 
 /// Returns the BUSY error for clients that a long script or function holds up.

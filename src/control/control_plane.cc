@@ -183,6 +183,8 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (what == ControlFrame::member_key && gate() != nullptr)
         if (const auto reply = gate()->on_key_message(body)) state_.links.send(from, what, *reply);
     if (what == ControlFrame::handoffs) handoffs_.on_report(*table_, from, body);
+    if (what == ControlFrame::script_kill)
+        if (const auto reply = cluster_.script_kills.on_message(from, body)) state_.links.send(from, what, *reply);
     if (what == ControlFrame::take_over) take_over_.on_message(from, body, state_.now_ms());
     if (what == ControlFrame::step_down) step_down_.on_message(from, body);
     if (what == ControlFrame::busy_watch) busy_watch_.on_message(from, body, state_.now());
@@ -190,6 +192,16 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
 }
 
 // ---- turning
+
+void ControlPlane::send_script_kills() {
+    if (!cluster_.script_kills.has_requests()) return;
+    const std::shared_ptr<const Topology> topology = cluster_.topology();
+    std::vector<NodeId> peers;
+    for (const Peer& peer : topology->peers)
+        if (peer.liveness == Liveness::alive && state_.links.version(peer.id) >= ScriptKills::kSince)
+            peers.push_back(peer.id);
+    state_.links.send(ControlFrame::script_kill, cluster_.script_kills.on_tick(peers, state_.now_ms()));
+}
 
 void ControlPlane::on_tick() {
     if (!begun_) {
@@ -204,6 +216,7 @@ void ControlPlane::on_tick() {
     tick_clock(at);
     state_.keeper.agreement().on_tick(state_.now_ms());
     snapshots_.readiness().note_shards(cluster_.topology()->ring->owned(cluster_.self), cluster_.taken_shards());
+    send_script_kills();
     take_over_.on_tick(state_.now_ms());
     step_down_.on_tick(state_.now_ms());
     // A command that was forwarded here as a switch of levels began waits for the end of that switch.

@@ -96,6 +96,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void learn_own_host(const BusLink& link);
     void tick_clock(Membership::Now at);
     void tend_databases();
+    void send_script_kills();
     void report_disk();
     void request_keys();
     void broadcast(ControlFrame kind, uint16_t since_version, std::string_view payload);

@@ -56,6 +56,7 @@ struct RunningCommand {
     WriteBatch& batch;
     HeldLocks& locks;
     KeyspaceCounters& counters;
+    KeyspaceCounters* lookups = &counters;  // gets the hits and misses; a traced command has its own
     int64_t now_ms = 0;
     /// While writes are paused, and on a node that follows another one: what has expired is hidden and stays, until the
     /// other says it's gone...
@@ -234,7 +235,7 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     /// The record of a hash expires with its last field; what was set for the key stands in the value.
     static int64_t key_expiry(const Record* record);
     void count_look(std::string_view key, bool hit) {
-        KeyspaceCounters::add(hit ? run_.counters.hits : run_.counters.misses);
+        KeyspaceCounters::add(hit ? run_.lookups->hits : run_.lookups->misses);
         if (hit || !run_.news.any_wish()) return;
         const DatabaseKey missed = shown(key);
         run_.news.note_miss(missed.db, missed.key);

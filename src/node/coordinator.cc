@@ -122,6 +122,8 @@ void Coordinator::on_timer() {
     server_.sessions().on_timer();
     const int64_t due_soon_ms = peers_.local.wall_ms() + peers_.clock.request_timeout_ms() * 3 / 4;
     if (server_.sessions().has_moving_backlog(due_soon_ms)) peers_.cluster.loops.note_backlog();
+    // CLIENT PAUSE holds the requests of peers too, which must wait and not time out.
+    if (worker_.node.pause.holds(true, worker_.now_ms)) peers_.cluster.loops.note_backlog();
     peers_.runner.on_timer();
     peers_.ops.expire(due);
     sync_.on_timer();

@@ -74,6 +74,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
     }
     void cancel_entry() override { groups_.writer.cancel(); }
     void tell_blocked(const ClientCore& client) override { peers_.runner.report_blocked(client); }
+    void send_trace(const TraceRoute& route, std::string_view bytes) override {
+        peers_.runner.send_trace(route, bytes);
+    }
     uint64_t least_sequence(ShardId shard) override {
         return worker_.run.is_linearizable ? 0 : peers_.plans.min_stream_sequence(shard);
     }

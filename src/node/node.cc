@@ -514,6 +514,9 @@ Result<void> Node::open_cluster() {
     parts_->cluster_data_is_new = identity->starts == 1;
     core_->cluster =
         std::make_unique<ClusterCore>(identity->node, identity->actor, settings->self.datacenter);
+    core_->cluster->script_kills.kill_here = [&script = core_->running_script](Scripts::Kind kind) {
+        return script.kill(kind, RunningScript::kPeerKillsAfterMs);
+    };
     core_->cluster->databases = static_cast<unsigned>(config.live.databases.load());
     if (auto applied = apply_key_policies(); !applied) return applied;
     if (const auto policies = core_->cluster->key_policies())

@@ -79,8 +79,9 @@ ClusterCore& SimProcess::cluster() {
 
 Result<void> SimProcess::start() {
     if (auto read = config_.load(setting_.directives); !read) return read;
-    node_ = std::make_unique<Node>(config_, Node::Environment{setting_.disk, setting_.clock,
-                                                              setting_.random_seed, [this] { stopped_(); }});
+    Node::Environment environment{setting_.disk, setting_.clock, setting_.random_seed, [this] { stopped_(); }};
+    environment.traces_have_times = false;
+    node_ = std::make_unique<Node>(config_, std::move(environment));
     if (auto opened = node_->open(); !opened) return opened;
     cluster().least_patched = 0;  // the workload's cells are small
     for (unsigned thread = 0; thread < setting_.threads; ++thread) {

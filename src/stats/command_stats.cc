@@ -45,12 +45,20 @@ LatencyHistogram& CommandStats::Counter::add_histogram(Row& counts) {
     return *latency;
 }
 
+void CommandStats::Counter::took(const CommandSpec& spec, uint64_t ns, bool track) {
+    Row& counts = row(spec);
+    add(counts.nanoseconds, ns);
+    if (!track) return;
+    LatencyHistogram* const latency = counts.latency.load(std::memory_order_relaxed);
+    (latency != nullptr ? *latency : add_histogram(counts)).count(ns, 1);
+}
+
 void CommandStats::Counter::rejected(const CommandSpec& spec) {
     add(row(spec).rejected, 1);
 }
 
-void CommandStats::Counter::failed(const CommandSpec& spec) {
-    add(row(spec).failed, 1);
+void CommandStats::Counter::failed(const CommandSpec& spec, uint64_t times) {
+    add(row(spec).failed, times);
 }
 
 // ---- the table of rows

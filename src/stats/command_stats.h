@@ -42,8 +42,10 @@ class CommandStats final : public CommandStatsView {
             LatencyHistogram* const latency = counts.latency.load(std::memory_order_relaxed);
             (latency != nullptr ? *latency : add_histogram(counts)).count(ns, times);
         }
+        /// Adds the time of a call that was counted without it.
+        void took(const CommandSpec& spec, uint64_t ns, bool track);
         void rejected(const CommandSpec& spec);
-        void failed(const CommandSpec& spec);
+        void failed(const CommandSpec& spec, uint64_t times = 1);
 
       private:
         friend class CommandStats;

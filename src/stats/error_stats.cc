@@ -18,15 +18,15 @@ std::string code_of_error(std::string_view text) {
 
 }  // namespace
 
-void ErrorStats::count(std::string_view text) {
+void ErrorStats::count(std::string_view text, uint64_t times) {
     const std::string code = code_of_error(text);
     std::lock_guard lock(mutex_);
-    ++total_;
+    total_ += times;
     const auto found = counts_.find(code);
     if (found != counts_.end()) {
-        ++found->second;
+        found->second += times;
     } else if (counts_.size() < kMaxCodes) {
-        counts_.emplace(code, 1);
+        counts_.emplace(code, times);
     }
 }
 

@@ -22,7 +22,7 @@ class ErrorStats final : public ErrorStatsView {
     static constexpr size_t kMaxCodeBytes = 64;
 
     /// `text`: the reply without its '-': "WRONGTYPE Operation against ...". Any thread.
-    void count(std::string_view text);
+    void count(std::string_view text, uint64_t times = 1);
 
     std::vector<std::pair<std::string, uint64_t>> counts() const override;
     uint64_t total() const override;

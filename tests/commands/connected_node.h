@@ -108,6 +108,8 @@ class FakeScripts final : public Scripts {
         call.reply.ok();
     }
     std::optional<Running> running() const override { return now_runs; }
+    uint64_t kill_on_peers(Kind) override { return 0; }
+    std::optional<Kill> outcome_on_peers(uint64_t) const override { return std::nullopt; }
     Kill kill(Kind) override { return killed; }
 };
 

@@ -45,6 +45,26 @@ TEST_F(AutoSwitch, ScriptsOfAllNodesAndThreadsRunOnce) {
     EXPECT_EQ(call(0, "GET " + declared), "$1\r\n6\r\n");
 }
 
+TEST_F(AutoSwitch, NoKeylessCommandLeavesAScriptHalfDone) {
+    const std::vector<std::string> keys = keys_of({1}, 3);
+    const std::string other = "{" + keys_of({2}, 1).front() + "}";
+    EXPECT_THAT(
+        call(1, "MULTI\r\nCONFIG SET timeout 99\r\nEVAL \"return 1\" 1 " + keys[0] + "\r\nEXEC", 100 * kMs),
+        testing::EndsWith("+OK\r\n:1\r\n"));
+    ASSERT_TRUE(ring(1).may_switch());
+    const auto after = [&](const std::string& command, const std::string& key) {
+        return send(1, 1, "MULTI\r\n" + command + "\r\n" + count_both(key, other + key) + "\r\nEXEC");
+    };
+    const Reply replies[] = {send(1, 1,
+                                  "EVAL \"redis.call('info') redis.pcall('lmpop', 9, 'k', 'left') "
+                                  "redis.call('incr', KEYS[1]) return redis.call('incr', ARGV[1])\" 1 " +
+                                      keys[0] + " " + other),
+                             after("CONFIG SET timeout 98", keys[1]), after("FUNCTION FLUSH", keys[2])};
+    cluster_.run_for(2 * kS);
+    for (const Reply& reply : replies) EXPECT_THAT(*reply, testing::EndsWith(":1\r\n"));
+    for (const std::string& key : keys) EXPECT_EQ(call(0, "GET " + key, 100 * kMs), "$1\r\n1\r\n");
+}
+
 TEST_F(AutoSwitch, AMinorityChangesNothing) {
     const std::string declared = keys_of({0}, 1).front();
     cluster_.freeze(1);

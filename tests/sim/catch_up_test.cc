@@ -95,7 +95,7 @@ TEST_P(UndeclaredKeys, ACommandThatCannotBeTakenBackWaitsForTheComparison) {
                                  "EVAL \"local n = redis.call('incr', KEYS[1]) redis.call('info') "
                                  "return n .. tostring(redis.call('get', '" +
                                      lock() + "'))\" 1 tag");
-    const Reply in_multi = send(owners_[1], 2, "MULTI\r\nINFO cpu\r\n" + script() + "\r\nEXEC");
+    const Reply in_multi = send(owners_[1], 2, "MULTI\r\nCONFIG RESETSTAT\r\n" + script() + "\r\nEXEC");
     cluster_.run_for(9 * kS);
     EXPECT_EQ(*in_script, "$4\r\n1one\r\n");
     EXPECT_THAT(*in_multi, testing::EndsWith("$3\r\none\r\n"));

@@ -76,10 +76,10 @@ TEST_F(ExactlyOnce, EveryNodeServesEveryKindOfCommand) {
     }
 }
 
-TEST_F(ExactlyOnce, OnlyTheLeadersOwnClientsChangeTheirConnectionInATransaction) {
-    EXPECT_THAT(ask(connect(b_), {"MULTI", "INCR x", "AUTH default any", "EXEC"}),
+TEST_F(ExactlyOnce, OnlyTheLeadersOwnClientsChangeTheirConnectionEarlyInATransaction) {
+    EXPECT_THAT(ask(connect(b_), {"MULTI", "AUTH default any", "INCR x", "EXEC"}),
                 EndsWith("outside MULTI\r\n"));
-    EXPECT_THAT(ask(connect(a_), {"MULTI", "INCR x", "AUTH default any", "EXEC"}), EndsWith(":1\r\n+OK\r\n"));
+    EXPECT_THAT(ask(connect(a_), {"MULTI", "AUTH default any", "INCR x", "EXEC"}), EndsWith("+OK\r\n:1\r\n"));
 }
 
 TEST_F(ExactlyOnce, History11ADeposedLeaderRefusesNoLockThatWasReleased) {

@@ -24,8 +24,8 @@ bool is_flush_mode(std::string_view word) {
     return word_is(word, "async") || word_is(word, "sync");
 }
 
-void kill_script(Call& call, Scripts::Kind kind) {
-    switch (call.node.scripts().kill(kind)) {
+static void reply_to_kill(Call& call, Scripts::Kind kind, Scripts::Kill outcome) {
+    switch (outcome) {
         case Scripts::Kill::done:
             return call.reply.ok();
         case Scripts::Kill::nothing_runs:
@@ -40,6 +40,26 @@ void kill_script(Call& call, Scripts::Kind kind) {
                 "wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE "
                 "command.");
     }
+}
+
+/// Block::arguments: the request's number and the kind.
+static void reply_to_kill_on_peers(Call& call, bool) {
+    const Block& block = call.client.block;
+    const auto outcome = call.node.scripts().outcome_on_peers(static_cast<uint64_t>(block.arguments[0]));
+    if (!outcome) return call.reply.error("TRYAGAIN a node that may be running a script has not answered");
+    reply_to_kill(call, static_cast<Scripts::Kind>(block.arguments[1]), *outcome);
+}
+
+void kill_script(Call& call, Scripts::Kind kind) {
+    constexpr int64_t kPeersTimeoutMs = 5000;
+    const Scripts::Kill outcome = call.node.scripts().kill(kind);
+    const bool asks_peers = outcome == Scripts::Kill::nothing_runs && !call.client.in_multi;
+    const uint64_t request = asks_peers ? call.node.scripts().kill_on_peers(kind) : 0;
+    if (request == 0) return reply_to_kill(call, kind, outcome);
+    call.client.block = {.kind = Block::Kind::script_kill,
+                         .deadline_ms = call.now_ms + kPeersTimeoutMs,
+                         .arguments = {static_cast<int64_t>(request), static_cast<int64_t>(kind)},
+                         .finish = reply_to_kill_on_peers};
 }
 
 }  // namespace torc

@@ -32,6 +32,7 @@ enum class ControlFrame : uint8_t {
     founding = 31,
     member_key = 32,
     handoffs = 33,
+    script_kill = 40,
 };
 
 class ControlLinks {

@@ -31,6 +31,7 @@
 #include "keyspace/cluster_state/loop_activity.h"
 #include "keyspace/cluster_state/lost_records.h"
 #include "keyspace/cluster_state/pinned_copies.h"
+#include "keyspace/cluster_state/script_kills.h"
 #include "keyspace/cluster_state/tracking_peers.h"
 #include "keyspace/cluster_state/write_sources.h"
 #include "keyspace/switch_request.h"
@@ -191,6 +192,7 @@ class ClusterCore {
     WriteSources sources;
     DoubtedNodes doubted;
     LoopActivity loops;
+    ScriptKills script_kills;
     std::atomic<DiskState> disk{DiskState::healthy};  // set by node/local/core/disk_health.h
     DeadlineExtensions extensions;
     SwitchRequest switch_request;

@@ -44,7 +44,7 @@ void BusExecutor::run(const CommandSpec* spec, const std::vector<std::string_vie
         return run(spec, {words.begin() + 2, words.end()}, for_shards, std::move(sink));
     }
     if (!has_work()) {
-        sinks_.push_back(std::move(sink));
+        sinks_.push_back({std::move(sink)});
         start(spec, words, settings);
         return;
     }
@@ -110,6 +110,9 @@ bool BusExecutor::start(const CommandSpec* spec, const std::vector<std::string_v
     state.local = settings.local;
     client_->cluster.request = static_cast<const RequestOptions&>(settings);
     if (settings.writes != nullptr) client_->cluster.writes = settings.writes;
+    RoutedTrace& trace = sinks_.back().trace;
+    trace.route = settings.trace;
+    client_->trace = trace.route.flags == 0 ? nullptr : &trace;
     client_->set_dirty();
     worker_.words.assign(words.begin(), words.end());
     Prepared command;
@@ -152,7 +155,7 @@ bool BusExecutor::feed() {
     Request request = std::move(queue_.front());
     queue_.pop_front();
     waiting_bytes_ -= bytes_of(request);
-    sinks_.push_back(std::move(request.sink));
+    sinks_.push_back({std::move(request.sink)});
     if (request.transaction) {
         fill_queue(request.queue);
         client_->state->multi_failed |= request.settings.aborts;
@@ -167,14 +170,25 @@ void BusExecutor::wake() {
     });
 }
 
+/// A trace waits for its reply, so that both travel in one frame.
+void BusExecutor::send_trace(const RoutedTrace& trace) {
+    trace_.clear();
+    if (trace_.capacity() > ClientCore::kSmallRead) trace_.shrink_to_fit();
+    if (trace.route.flags == 0) return;
+    trace.contents.encode(trace_);
+    worker_.coordinator->send_trace(trace.route, trace_);
+}
+
 void BusExecutor::send() {
     while (!boundaries_.empty() && boundaries_.front() <= client_->output_begin + client_->sendable()) {
         const auto size = static_cast<size_t>(boundaries_.front() - client_->output_begin);
         const bool is_paced = client_->output.size() > ClientCore::kLargeRead && client_->cluster.request.source.link != 0;
         if (__builtin_expect(is_paced, 0) && has_room_ && !has_room_(*client_, size)) return;
         boundaries_.pop_front();
-        const Sink sink = std::move(sinks_.front());
+        send_trace(sinks_.front().trace);
+        const Sink sink = std::move(sinks_.front().sink);
         sinks_.pop_front();
+        if (sinks_.empty()) client_->trace = nullptr;
         if (marked_ != 0 && --marked_ == 0) mark_ = nullptr;
         sink(client_->output.view().substr(0, size - ClientCore::kReplyEnd));
         client_->consume_output(size);

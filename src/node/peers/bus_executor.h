@@ -27,6 +27,7 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     struct Settings : RequestOptions {
         Settings() = default;  // g++ 12 warns wrongly about `{}` for an aggregate with this base
 
+        TraceRoute trace;
         bool resp3 = false;
         bool readonly = false;
         DbId db = 0;
@@ -63,6 +64,8 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     using HasRoom = std::function<bool(const ClientCore& client, size_t reply_bytes)>;
     void pace_by(HasRoom has_room) { has_room_ = std::move(has_room); }
     ClientCore& client() { return *client_; }
+    /// While a sink runs: the encoded trace of its command. Empty if Settings::trace asked for none.
+    std::string_view trace() const { return trace_; }
 
     void wake() override;
     void send() override;
@@ -78,6 +81,11 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
         Settings settings;
         Sink sink;
     };
+    struct Begun {
+        Sink sink;
+        RoutedTrace trace = {};
+    };
+    void send_trace(const RoutedTrace& trace);
     bool start(const CommandSpec* spec, const std::vector<std::string_view>& words, const Settings& settings);
     void fill_queue(std::vector<std::vector<std::string>>& commands);
 
@@ -87,8 +95,9 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     static size_t bytes_of(const Request& request);
     std::deque<Request> queue_;
     size_t waiting_bytes_ = 0;         // in it
-    std::deque<Sink> sinks_;           // of commands that have begun
+    std::deque<Begun> sinks_;          // of commands that have begun
     std::deque<uint64_t> boundaries_;  // behind the ends of their replies
+    std::string trace_;
     std::shared_ptr<void> mark_;
     size_t marked_ = 0;  // commands that it is kept for
     HasRoom has_room_;   // empty: replies are not paced

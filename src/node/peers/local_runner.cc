@@ -7,6 +7,7 @@
 #include "cluster/wire/cell_name.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/entries/damaged_copy.h"
+#include "node/local/dispatch/forward_accounting.h"
 #include "node/peers/local_replica.h"
 
 namespace torc {
@@ -78,6 +79,13 @@ void LocalRunner::on_timer() {
             lanes_.erase(lanes_.begin() + static_cast<long>(i));
 }
 
+void LocalRunner::send_trace(const TraceRoute& route, std::string_view bytes) {
+    if (route.link != 0)
+        return links_.answer(route.link, ForwardReply{route.number, BusStatus::trace, bytes});
+    if (route.replies != nullptr && route.replies->client() != nullptr)
+        account_trace(*route.replies->client(), route.number, bytes);
+}
+
 bool LocalRunner::begin_repair(std::string_view key) {
     const bool is_in_repair = std::ranges::find(keys_in_repair_, key) != keys_in_repair_.end();
     if (is_in_repair || keys_in_repair_.size() >= kMaxKeysInRepair) return false;
@@ -120,6 +128,7 @@ bool LocalRunner::repairs_by_transfer(std::string_view key) {
 void LocalRunner::restore(const std::string& key) {
     if (!begin_repair(key) || repairs_by_transfer(key)) return;
     BusExecutor::Settings settings;
+    settings.trace.flags = kTraced;  // no client has sent it
     settings.read_level = static_cast<uint8_t>(Consistency::one);
     const DatabaseKey shown = split_cell_name(key);
     settings.db = shown.db;

@@ -55,6 +55,9 @@ class LocalRunner {
     void drop_deferred() { deferred_.clear(); }
     void stop();
 
+    /// Passes a command's encoded trace on towards its client's node, which may be this one.
+    void send_trace(const TraceRoute& route, std::string_view bytes);
+
     // ---- corrupt keys. At most 16 are repaired at once; a further call does nothing.
     /// Fetches the key from the other replicas.
     void restore(const std::string& key);

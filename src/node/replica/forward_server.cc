@@ -37,6 +37,8 @@ std::optional<ShardId> shard_to_flush(const ForwardMessage& message) {
 
 BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& message) {
     BusExecutor::Settings settings;
+    const auto trace_flags = static_cast<uint8_t>(message.op >> ForwardSource::kTraceShift & kAllTraceFlags);
+    settings.trace = {trace_flags, link.number, message.op};
     settings.resp3 = message.resp3;
     settings.readonly = message.readonly;
     settings.db = message.db;

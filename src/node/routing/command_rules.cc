@@ -2,6 +2,7 @@
 
 #include "commands/command_table.h"
 #include "commands/keys/key_patterns.h"
+#include "node/local/dispatch/script_retry.h"
 
 namespace torc {
 
@@ -32,6 +33,10 @@ bool CommandRules::sorts_across_slots(const RouteInput& in) {
         const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
         return patterns_leave_slot(*queued.spec, words);
     });
+}
+
+bool CommandRules::must_switch_first(const RouteInput& in) {
+    return sorts_across_slots(in) || (runs_queue(in.spec()) && has_irreversible_script(*in.client.state));
 }
 
 bool CommandRules::is_permitted(ClientState& client, const CommandSpec& spec, Args args) const {

@@ -32,6 +32,8 @@ class CommandRules {
     bool may_touch_any_key(const RouteInput& in) const { return has_scripts(in) || queues_walk(in); }
     /// True if a pattern of SORT may name keys of other slots.
     static bool sorts_across_slots(const RouteInput& in);
+    /// True if the command may turn out to need other slots when it can no longer be taken back.
+    static bool must_switch_first(const RouteInput& in);
     /// The bytes that the command would add to the log.
     uint64_t bytes_added(const RouteInput& in) const {
         return data_added(*in.client.state, in.spec(), in.args);

@@ -32,6 +32,7 @@ void ForwardOp::start() {
     ForwardMessage message;
     const bool is_relay = origin() != nullptr && origin()->feeder != nullptr;
     message.op = number | (is_relay ? ForwardSource::kRelayBit : 0);
+    message.op |= uint64_t{request_.trace.flags} << ForwardSource::kTraceShift;
     message.session = request_.session;
     const int64_t wall_ms = peers_.local.wall_ms();
     message.deadline_ms = wall_ms + request_.deadline_ms - peers_.clock.now_ms();
@@ -66,6 +67,9 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
             else
                 finish(reply.bytes);
             return true;
+        case BusStatus::trace:
+            peers_.runner.send_trace(request_.trace, reply.bytes);
+            return false;
         case BusStatus::elsewhere:
         case BusStatus::later:
         case BusStatus::too_late:

@@ -62,6 +62,7 @@ struct ForwardedRequest {
     std::shared_ptr<ReplyQueue> origin;  // null: no client
     uint64_t order = 0;                  // among the client's requests; 0: any, as for parts of one command
     std::shared_ptr<WriteAcks> writes;   // counts the replicas of a write that runs on this node
+    TraceRoute trace = {kTraced};        // by default no node counts it
     QueuedSelects selects;               // of a transaction
     BusExecutor::Sink done;              // gets the reply, once
 

@@ -11,6 +11,7 @@
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/clients/key_waits.h"
 #include "node/local/core/command_databases.h"
+#include "node/local/dispatch/forward_accounting.h"
 #include "node/routing/forward_op.h"
 
 namespace torc {
@@ -50,6 +51,7 @@ void Forwarder::bind_to_client(ClientCore& client, ForwardedRequest& request) co
     request.session = client.state->id;
     request.origin = client.replies;
     request.commands.db = selected_db(*client.state);
+    request.trace = trace_route_of(client);
     request.resp3 = client.reply.protocol() == 3;
     request.readonly = client.state->readonly.load(std::memory_order_relaxed);
     request.read_level = state.request.read_level;
@@ -156,6 +158,7 @@ void Forwarder::run_here(ForwardedRequest&& request) {
     LocalRunner::Task task;
     task.spec = request.transaction ? nullptr : errand_command(request.commands.name());
     task.transaction = request.transaction;
+    task.settings.trace = request.trace;
     task.settings.resp3 = request.resp3;
     task.settings.db = request.commands.db;
     task.settings.readonly = request.readonly;

@@ -140,7 +140,7 @@ Routed Router::admit_unnamed_keys(const RouteInput& in) {
     if (peers_.plans.ring().decides_as_one()) return switch_.wait_for_handover(in);
     // Where no switch is possible, the keyspace judges each key that a pattern of SORT names.
     const bool needs_all_slots = in.client.cluster.command.needs_all_slots || rules_.queues_walk(in) ||
-                                 (CommandRules::sorts_across_slots(in) && switch_.may_switch());
+                                 (CommandRules::must_switch_first(in) && switch_.may_switch());
     return needs_all_slots ? switch_.wait_for_one_coordinator(in) : Routed::here;
 }
 

@@ -9,6 +9,7 @@
 #include "commands/acl/access_rules.h"
 #include "commands/transactions.h"
 #include "keyspace/cells/internal_commands.h"
+#include "node/local/dispatch/late_commands.h"
 
 namespace torc {
 
@@ -67,8 +68,8 @@ bool TransactionRouter::refuses_forwarding(const RouteInput& in) {
     for (const QueuedCommand& queued : in.client.state->queue) {
         if ((queued.spec->flags & kChangesConnection) == 0) continue;
         in.error = fmt::format(
-            "ERR '{}' changes the connection, but this transaction runs on another node. Send it outside "
-            "MULTI",
+            "ERR '{}' changes the connection, but this transaction runs on another node. Send it last, or "
+            "outside MULTI",
             full_command_name(*queued.spec));
         return true;
     }
@@ -118,12 +119,14 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
         return abort(in);
     }
     if (target != 0) {
+        if (holds_back_node_commands(in.client)) return Routed::wait;
         if (refuses_forwarding(in)) return Routed::refused;
         if (write && !state.reads.empty()) return in.wait_for_replies();
         return forward_exec(in, slot, watches ? target : 0);
     }
     // This node can't log what its copy lacks.
     if (state.attempt.newer_replica != 0 && !write && !watches) {
+        if (holds_back_node_commands(in.client)) return Routed::wait;
         if (refuses_forwarding(in)) return Routed::refused;
         in.client.cluster.forwards_astray = true;
         return forward_exec(in, slot, state.attempt.newer_replica);

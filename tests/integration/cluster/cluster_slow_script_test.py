@@ -66,7 +66,14 @@ class PastTheThreshold(ThreeNodes):
         self.cluster.wait_settled()
         self.assertEqual([node.call("INCR", self.key) for node in self.nodes], [1, 2, 3])
 
-    def test_a_planned_stop_ends_it(self):
+    def test_other_nodes_and_a_planned_stop_end_it(self):
+        caller = self.start_script(self.nodes[1], ENDLESS)
+        with self.nodes[1].client() as client:
+            wait_for("FUNCTION KILL finds a script", lambda: client.pipeline([("FUNCTION", "KILL")])[0].code == "BUSY")
+            wait_for("SCRIPT KILL ends it", lambda: client.pipeline([("SCRIPT", "KILL")]) == [b"OK"])
+            self.assertIn("killed by user", str(caller.read()))
+            self.assertIn(b"EVAL", [entry[3][0] for entry in client.call("SLOWLOG", "GET", -1)])
+
         caller = self.start_script(self.nodes[1], ENDLESS)
         self.nodes[0].terminate()
         self.assertIn("killed by user", str(caller.read()))

@@ -18,7 +18,7 @@ RENAMES = ["--rename-command", "slowlog", "", "--rename-command", "latency", "la
 
 
 class ForwardedRights(unittest.TestCase):
-    """Clients connect to `near`. The keys are `far`'s, which alone has removed TORC.HISTORY and LASTSAVE."""
+    """Clients connect to `near`. The keys are `far`'s, which alone has removed TORC.HISTORY and TIME."""
 
     @classmethod
     def setUpClass(cls):
@@ -27,7 +27,7 @@ class ForwardedRights(unittest.TestCase):
         cluster = Cluster(SERVER, stack.enter_context(Workplace("rights")), [*PATIENT, *RENAMES])
         stack.callback(cluster.stop)
         cls.near = cluster.add("--user", "own", "on", "nopass", "~*", "+@all", "-lolwut")
-        cls.far = cluster.add("--rename-command", "torc.history", "", "--rename-command", "lastsave", "")
+        cls.far = cluster.add("--rename-command", "torc.history", "", "--rename-command", "time", "")
         cluster.wait_settled()
         cls.far_id = cls.far.id()
         cls.key = tag_of(cls.far, "key")
@@ -54,7 +54,7 @@ class ForwardedRights(unittest.TestCase):
     def test_a_node_runs_nothing_that_it_has_removed(self):
         with self.assertRaisesRegex(ErrorReply, "unknown command"):
             self.near.call("TORC.ON", self.far_id, "TORC.HISTORY")
-        self.assertRegex(str(self.transaction(self.client(), "LASTSAVE")), "^EXECABORT")
+        self.assertRegex(str(self.transaction(self.client(), "TIME")), "^EXECABORT")
 
     def test_a_restricted_users_script_runs_under_its_new_name(self):
         self.assertEqual(self.make_user("scripter").call("LUA", "return 7", 1, self.key), 7)
@@ -68,12 +68,13 @@ class ForwardedRights(unittest.TestCase):
         self.make_user("lesser")
         client = self.client()
         client.call("DEL", self.key)
-        for command in (("AUTH", "lesser", "any"), ("HELLO", 2, "AUTH", "lesser", "any"), ("CLIENT", "SETNAME", "a"),
+        for command in (("AUTH", "lesser", "any"), ("HELLO", 2, "AUTH", "lesser", "any"),
                         ("CLIENT", "REPLY", "OFF"), ("CLIENT", "TRACKING", "ON"), ("READONLY",), ("SUBSCRIBE", "a")):
-            self.assertRegex(str(self.transaction(client, *command)), "^EXECABORT.*outside MULTI")
+            replies = client.pipeline([("MULTI",), command, ("SET", self.key, "v"), ("EXEC",)])
+            self.assertRegex(str(replies[-1]), "^EXECABORT.*outside MULTI")
         self.assertIsNone(client.call("GET", self.key))
-        replies = client.pipeline([("MULTI",), ("AUTH", "lesser", "any"), ("EXEC",), ("ACL", "WHOAMI")])
-        self.assertEqual(replies[2:], [[b"OK"], b"lesser"])
+        self.assertEqual(self.transaction(client, "AUTH", "lesser", "any"), [b"OK", b"OK"])
+        self.assertEqual(client.call("ACL", "WHOAMI"), b"lesser")
 
     def test_a_client_on_the_same_machine_stays_local(self):
         self.assertEqual(self.transaction(self.client(), "CONFIG", "SET", "dbfilename", "other.rdb"), [b"OK", b"OK"])

@@ -168,8 +168,9 @@ class BoundedWait(ThreeNodes):
             with other.client() as client:
                 # The handover waits for this WAIT, which is forwarded to the node and can never be satisfied.
                 client.call("SET", tag_of(node, "wait"), "value")
+                received = node.info("cluster")["forwards_received"]
                 client.send([("WAIT", 9, 0)])
-                wait_for("WAIT has arrived", lambda: "cmdstat_wait" in node.info("commandstats"))
+                wait_for("WAIT has arrived", lambda: node.info("cluster")["forwards_received"] != received)
                 stop()
                 self.assertEqual(node.process.wait(timeout=30), 0)
             node.start().wait_ready()

@@ -121,6 +121,7 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
         again.settings.resp3 = read_.resp3;
         again.settings.db = split_cell_name(read_.keys.front()).db;
         again.settings.must_join = true;
+        again.settings.trace.flags = kTraced;  // its first run was counted
         again.settings.read_level = static_cast<uint8_t>(read_.level);
         again.sink = [ticket = ticket_, read = std::move(under_way_)](std::string_view all) { ticket.complete(all); };
         peers_.runner.defer(std::move(again));

@@ -7,6 +7,7 @@ namespace torc {
 namespace {
 
 enum HeadFlag : uint8_t { kHeadConfirmed = 1, kHeadVoid = 2 };
+constexpr unsigned kHeadTraceShift = 5;  // the three highest bits are the TraceFlags
 enum BodyFlag : uint8_t {
     kBodyResp3 = 1,
     kBodyWrites = 2,
@@ -84,6 +85,7 @@ CommandHead take_head(ByteReader& in) {
     const auto flags = in.fixed<uint8_t>();
     head.is_confirmed = (flags & kHeadConfirmed) != 0;
     head.is_void = (flags & kHeadVoid) != 0;
+    head.trace_flags = flags >> kHeadTraceShift;
     return head;
 }
 
@@ -128,7 +130,8 @@ void append_begin(std::string& frame, uint64_t attempt, const AttemptBegin& begi
 }
 
 void append_command(std::string& frame, uint64_t attempt, const CommandHead& head, std::string_view body) {
-    const uint8_t flags = flag_if(head.is_confirmed, kHeadConfirmed) | flag_if(head.is_void, kHeadVoid);
+    const uint8_t flags = flag_if(head.is_confirmed, kHeadConfirmed) | flag_if(head.is_void, kHeadVoid) |
+                          static_cast<uint8_t>(head.trace_flags << kHeadTraceShift);
     append_request_fields(frame, RequestType::command, attempt, body, head.number, head.received,
                           head.waited_ms, flags);
 }
@@ -181,7 +184,7 @@ std::optional<LeaderReply> decode_leader_reply(std::string_view message) {
     reply.number = in.fixed<uint64_t>();
     reply.committed = in.fixed<uint64_t>();
     reply.bytes = in.bytes(in.left());
-    const bool is_known = reply.type >= ReplyType::done && reply.type <= ReplyType::needs_one_group;
+    const bool is_known = reply.type >= ReplyType::done && reply.type <= ReplyType::trace;
     return in.ok() && is_known ? std::optional(reply) : std::nullopt;
 }
 

@@ -53,6 +53,7 @@ struct CommandHead {
     uint32_t waited_ms = 0;     // by a blocking command, in earlier attempts
     bool is_confirmed = false;  // Leadership::confirms, as the origin saw it after the command had arrived
     bool is_void = false;       // a WATCH of an earlier attempt, which is answered but doesn't run
+    uint8_t trace_flags = 0;    // stats/command_trace.h
 };
 
 /// How a command runs.
@@ -107,6 +108,7 @@ enum class ReplyType : uint8_t {
     confirm_receipt = 5,  // the leader waits for RequestType::received
     ended = 6,            // the term is over. This attempt has changed nothing from `number` on
     needs_one_group = 7,  // the command needs keys of other groups. The attempt ends without running it
+    trace = 8,            // the bytes are the command's trace. Its reply follows
 };
 
 struct LeaderReply {

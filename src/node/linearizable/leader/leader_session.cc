@@ -189,6 +189,7 @@ void LeaderSession::execute(const CommandBody& body) {
     if (executor_ == nullptr) executor_ = shared_.executors.take(*this);
     const CommandOptions& options = body.options;
     BusExecutor::Settings settings;
+    settings.trace.flags = running_->head.trace_flags;
     settings.resp3 = options.is_resp3;
     settings.db = options.db;
     if (__builtin_expect(options.awaited_entry.has_value(), 0)) {
@@ -301,6 +302,8 @@ void LeaderSession::on_reply(std::string_view reply) {
     } else {
         has_timed_out_ = false;
         if (!running_->awaited.has_changes && !mutant("read-without-receipt")) receipts_.add(number, reply);
+        if (const std::string_view trace = executor_->trace(); !trace.empty())
+            replies_.add(ReplyType::trace, number, running_->awaited, trace);
         replies_.add(ReplyType::done, number, running_->awaited, reply);
     }
     running_.reset();

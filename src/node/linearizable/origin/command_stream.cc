@@ -9,6 +9,7 @@
 #include "cluster/wire/slots.h"
 #include "commands/command_table.h"
 #include "node/local/clients/key_waits.h"
+#include "node/local/dispatch/forward_accounting.h"
 
 namespace torc {
 namespace {
@@ -80,6 +81,7 @@ void CommandStream::send_blocking(std::vector<std::string> keys) {
 
 void CommandStream::send_last() {
     Unanswered& command = *std::prev(unanswered_.end());
+    command.trace = trace_route_of(client_);
     command.since = shared_.leaders.committed(group_);
     transmit(next_number() - 1, command, bodies_.view().substr(body_bytes_ - command.bytes), false);
 }
@@ -102,6 +104,7 @@ void CommandStream::transmit(uint64_t number, const Unanswered& command, std::st
         append_begin(*frame, attempt_, begin);
     }
     CommandHead head{number, first_number_};
+    head.trace_flags = command.trace.flags;
     head.is_void = is_repeated && command.kind == Kind::watch;
     if (path_.link != kLoopbackLink) {
         const Leadership& leadership = shared_.leaders.views().leadership(group_);
@@ -193,6 +196,8 @@ void CommandStream::on_reply(const LeaderReply& reply) {
     switch (reply.type) {
         case ReplyType::done:
             return finish(reply.bytes);
+        case ReplyType::trace:
+            return shared_.peers.runner.send_trace(unanswered_.front().trace, reply.bytes);
         case ReplyType::unknown:
             return fail_first(
                 "TRYAGAIN the leader has changed, and can't tell the order of this command and a later "
@@ -426,6 +431,7 @@ ForwardedRequest CommandStream::first_as_request(const CommandBody& body) {
         request.deadline_ms = shared_.peers.clock.now_ms() + kForeverMs;
     }
     Unanswered& first = unanswered_.front();
+    request.trace = first.trace;
     request.done = [origin = client_.replies, slot = first.slot, sink = std::move(first.sink),
                     waits = request.waits](std::string_view reply) {
         ClientCore* const client = origin->client();

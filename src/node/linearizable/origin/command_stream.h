@@ -114,6 +114,7 @@ class CommandStream {
         size_t bytes = 0;   // of its body
         uint64_t slot = 0;  // of its reply in the client's ReplyQueue, unless there is a sink
         std::unique_ptr<BusExecutor::Sink> sink = nullptr;
+        TraceRoute trace = {kTraced};  // a command that ran directly was counted then
     };
     /// The state of a command that may wait for elements. Its stream has no other command.
     struct Blocking {

@@ -6,6 +6,7 @@
 #include "keyspace/cells/internal_commands.h"
 #include "node/linearizable/leader/leader_session.h"
 #include "node/local/clients/key_waits.h"
+#include "node/local/dispatch/late_commands.h"
 
 namespace torc {
 namespace {
@@ -201,6 +202,7 @@ Routed LeaderRouter::route_exec(const RouteInput& in, SlotId slot) {
     CommandStream& stream = way->stream;
     if (state.watch && state.watch->attempt != stream.attempt())
         return parts_.router.transactions().abort(in);
+    if (!way->runs_directly && holds_back_node_commands(in.client)) return Routed::wait;
     if (!way->runs_directly && TransactionRouter::refuses_forwarding(in)) return Routed::refused;
     QueuedSelects selects(client);
     if (!way->runs_directly && !selects.empty() && !in.client.replies->empty()) return in.wait_for_replies();

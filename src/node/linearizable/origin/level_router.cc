@@ -103,7 +103,7 @@ std::optional<Routed> LevelRouter::route_by_keys(const RouteInput& in, const Key
     if (is_split) return parts_.router.splitter().route_by_keys(in, &to_leader_);
     if (!has_one_group &&
         (!keys.has_one_slot || in.client.cluster.command.needs_all_slots || parts_.rules.queues_walk(in) ||
-         (CommandRules::sorts_across_slots(in) && parts_.router.coordinator_switch().may_switch())))
+         (CommandRules::must_switch_first(in) && parts_.router.coordinator_switch().may_switch())))
         return wait_for_one_group(in);
     if (__builtin_expect(runs_queue(spec), 0)) return to_leader_.route_exec(in, *keys.slot);
     if (__builtin_expect(spec.spread == Spread::watch, 0)) return to_leader_.route_watch(in, *keys.slot);
@@ -169,7 +169,8 @@ std::optional<Routed> LevelRouter::route_exec(const RouteInput& in) {
         if (flushes && !state.linearizable.empty() && !state.linearizable.covers_all())
             return in.refuse(kMixedLevels);
         const bool needs_all_slots =
-            in.client.cluster.command.needs_all_slots || parts_.rules.queues_walk(in);
+            in.client.cluster.command.needs_all_slots || parts_.rules.queues_walk(in) ||
+            (CommandRules::must_switch_first(in) && parts_.router.coordinator_switch().may_switch());
         if (!keys.slot && state.linearizable.covers_all() && (state.has_one_group || needs_all_slots))
             keys.add(KeyLevel::linearizable, 0);
     }

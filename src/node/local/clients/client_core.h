@@ -25,7 +25,7 @@ namespace torc {
 
 struct FollowerLink;
 struct KeyWait;
-struct PendingMigration;
+struct LateCommands;
 struct WorkerCore;
 struct Prepared;
 enum class Outcome : uint8_t;
@@ -108,10 +108,11 @@ struct ClientCore {
     uint64_t channels_generation = 0;    // of the users, when its channels were last held against its rules
     std::shared_ptr<FollowerLink> follower;  // from its first REPLCONF on
     uint64_t change_end = 0;             // in the followers' stream: behind this connection's last write
-    std::shared_ptr<PendingMigration> migration;  // while its MIGRATE, or its EXEC with one, has no reply
+    std::shared_ptr<LateCommands> late;  // while its MIGRATE, or its EXEC with late commands, has no reply
 
     // ---- on a cluster
     CommandFeeder* const feeder;
+    RoutedTrace* trace = nullptr;  // of an executor's running command, if its client's node counts it
     const CommandSpec* retry_spec = nullptr;  // of an internal command that couldn't start: no table has it
     std::shared_ptr<ReplyQueue> replies;
     bool reply_is_pending = false;               // the running command's reply stands in `replies`

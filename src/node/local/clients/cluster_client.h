@@ -84,6 +84,8 @@ struct ForwardSource {
 
     /// Set in `op` if the sender relays the command for a third node. The bit lies in OpTable's part number.
     static constexpr uint64_t kRelayBit = 1;
+    /// The three highest bits of that number are the TraceFlags.
+    static constexpr unsigned kTraceShift = 5;
 };
 
 struct LinearizableClient;
@@ -102,6 +104,8 @@ struct RequestOptions {
 
 struct ClusterClient {
     RequestOptions request;
+    uint64_t routed_reply = 0;  // the number that the reply gets in the ReplyQueue, if the command is forwarded
+    bool awaits_trace = false;  // MONITOR must show the inside of a forwarded command before the next one
 
     // ---- the router's result
     /// Set by the router if the command runs on this node as the leader of a consensus group.
@@ -130,6 +134,7 @@ struct ClusterClient {
     /// What lasts over all attempts, until the command has run.
     struct Command {
         bool needs_all_slots = false;  // its script was taken back, for a key of another slot
+        bool has_late_commands = false;  // its node commands stay on this node (late_commands.h)
         bool needs_catch_up = false;   // it must not run while undeclared keys may be stale
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read
         bool merges_unlogged = false;  // a read that no other node can serve (NodeCore::may_merge_unlogged)

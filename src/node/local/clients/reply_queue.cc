@@ -69,6 +69,17 @@ void ReplyQueue::complete(uint64_t number, std::string_view bytes) {
     }
 }
 
+bool ReplyQueue::attach(uint64_t number, std::unique_ptr<ForwardedCommand> command) {
+    if (number < first_ || number >= next_number()) return false;
+    slot_of(number).command = std::move(command);
+    return true;
+}
+
+ForwardedCommand* ReplyQueue::attached(uint64_t number) {
+    const Slot* const slot = at(number);
+    return slot == nullptr ? nullptr : slot->command.get();
+}
+
 void ReplyQueue::logged_from(uint64_t number, Lsn lsn) {
     for (number = std::max(number, first_); number < next_number(); ++number)
         slot_of(number).seen = slot_of(number).own = lsn;
@@ -79,6 +90,7 @@ void ReplyQueue::drain() {
     if (size_ == 0 || !slot_of(first_).ready) return;
     while (size_ != 0 && slot_of(first_).ready) {
         Slot& slot = slot_of(first_);
+        if (slot.command != nullptr) account_reply(*client_, *std::exchange(slot.command, nullptr), slot.bytes);
         if (__builtin_expect(diverted_ != nullptr, 0)) {
             *std::exchange(diverted_, nullptr) = slot.bytes;
             slot.replies = 0;

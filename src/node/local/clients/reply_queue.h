@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "node/local/clients/forwarded_command.h"
 
 namespace torc {
 
@@ -41,6 +42,10 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     void logged_from(uint64_t number, Lsn lsn);
     /// The next reply that leaves the queue goes to `to` instead of the output. Null cancels that.
     void divert_next(std::string* to) { diverted_ = to; }
+    /// Keeps the command for account_reply(). Returns false if no such reply is in the queue.
+    bool attach(uint64_t number, std::unique_ptr<ForwardedCommand> command);
+    /// Returns null unless that reply is still to come, and has a command.
+    ForwardedCommand* attached(uint64_t number);
     /// The connection dies.
     void detach() { client_ = nullptr; }
     ClientCore* client() const { return client_; }
@@ -52,6 +57,7 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
         uint32_t replies = 1;
         Lsn seen = 0, own = 0;
         std::string bytes;
+        std::unique_ptr<ForwardedCommand> command;
     };
     Slot& slot_of(uint64_t number) { return ring_[number & (ring_.size() - 1)]; }
     Slot& push(size_t bytes, Lsn seen, Lsn own);

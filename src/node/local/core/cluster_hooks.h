@@ -20,6 +20,7 @@ struct KeyEvent;
 struct Peer;
 struct Prepared;
 struct Topology;
+struct TraceRoute;
 class EvictionChoice;
 class WriteAcks;
 
@@ -70,6 +71,8 @@ class ClusterHooks {
     virtual void cancel_entry() = 0;
     /// Tells the client's own node that its forwarded command now waits for elements.
     virtual void tell_blocked(const ClientCore& client) = 0;
+    /// Passes a command's encoded trace on towards its client's node.
+    virtual void send_trace(const TraceRoute& route, std::string_view bytes) = 0;
     /// The lowest sequence number of the stream ids that this node makes in the shard (StreamId::next_of).
     virtual uint64_t least_sequence(ShardId shard) = 0;
     /// Sends SCRIPT LOAD or FLUSH to all live peers, and gives the client the encoded `reply` when they have

@@ -23,6 +23,8 @@ struct NodeEnvironment {
     std::function<void()> leave = nullptr;
     /// Table files that may stay open between reads.
     size_t max_open_tables = 1100;
+    /// The simulator turns this off, so that no message depends on the speed of the real processor.
+    bool traces_have_times = true;
 };
 
 }  // namespace torc

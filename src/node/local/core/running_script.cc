@@ -29,9 +29,10 @@ std::optional<Scripts::Running> RunningScript::facts() const {
                             run_->duration_ms()};
 }
 
-Scripts::Kill RunningScript::kill(Scripts::Kind kind) {
+Scripts::Kill RunningScript::kill(Scripts::Kind kind, int64_t least_ms) {
     const std::lock_guard guard(mutex_);
-    if (run_ == nullptr) return Scripts::Kill::nothing_runs;
+    if (run_ == nullptr || (run_->duration_ms() < least_ms && !takes_long()))
+        return Scripts::Kill::nothing_runs;
     if (run_->has_written()) return Scripts::Kill::has_written;
     if (run_->terms().kind != kind) return Scripts::Kill::other_kind;
     return run_->kill() ? Scripts::Kill::done : Scripts::Kill::has_written;

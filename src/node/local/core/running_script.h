@@ -42,7 +42,10 @@ class RunningScript {
     std::string_view busy_error() const;
 
     std::optional<Scripts::Running> facts() const;
-    Scripts::Kill kill(Scripts::Kind kind);
+    /// A script that has run for less than `least_ms` counts as none, unless it takes_long().
+    Scripts::Kill kill(Scripts::Kind kind, int64_t least_ms = 0);
+    /// A peer's request reaches all nodes, and must spare the ordinary scripts of those that aren't stuck.
+    static constexpr int64_t kPeerKillsAfterMs = 100;
 
   private:
     mutable std::mutex mutex_;

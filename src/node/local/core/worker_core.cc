@@ -119,6 +119,8 @@ bool WorkerCore::has_what_it_waits_for(ClientCore& client) {
     const Block& block = state.block;
     if (block.kind == Block::Kind::replicated)
         return node.view->clients().writes_replicated(state) >= block.arguments[0];
+    if (block.kind == Block::Kind::script_kill)
+        return node.view->scripts().outcome_on_peers(static_cast<uint64_t>(block.arguments[0])).has_value();
     if (block.kind == Block::Kind::founding)
         return node.view->cluster()->founding_outcome(static_cast<uint64_t>(block.arguments[0])).has_value();
     if (block.kind == Block::Kind::level_change)

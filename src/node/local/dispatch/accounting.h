@@ -1,10 +1,13 @@
 // Records commands in INFO's statistics, the slow log, the latency monitor, the usage statistics and MONITOR.
+// A command that another node has forwarded goes into a trace instead (forward_accounting.h).
 // Called on the worker's own thread. The functions are inline because every command passes through them.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/wire/slots.h"
@@ -24,6 +27,7 @@ namespace torc {
 /// The start of a command, in ticks of the Stopwatch.
 struct Timing {
     uint64_t start;
+    bool is_inner = false;  // a transaction or script runs the command
 };
 
 /// Counts a command that a client of this node sent and that was not refused, wherever it runs.
@@ -39,18 +43,45 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
     if (is_error) worker.node.error_stats.count(reply.substr(1, reply.find('\r') - 1));
 }
 
-/// Adds a command that took `us` microseconds to the slow log and the latency monitor, by their thresholds.
-[[gnu::noinline]] inline void note_if_slow(WorkerCore& worker, const ClientCore& client,
-                                           const CommandSpec& spec, Args args, int64_t us) {
-    const LiveSettings& live = worker.node.config.live;
-    const int64_t slow = live.slowlog_log_slower_than_us.load(std::memory_order_relaxed);
-    if (slow >= 0 && us >= slow && (spec.flags & kSkipSlowlog) == 0)
-        worker.node.slow_log.add(ShownWords(spec, args), us, worker.now_ms / 1000, client.state->address,
-                                 client.state->name, static_cast<size_t>(live.slowlog_max_len.load()));
-    const int64_t spike_ms = live.latency_monitor_threshold_ms.load(std::memory_order_relaxed);
+inline bool is_for_slow_log(const WorkerCore& worker, int64_t us) {
+    const int64_t slow = worker.live.slowlog_log_slower_than_us.load(std::memory_order_relaxed);
+    return slow >= 0 && us >= slow;
+}
+
+/// `words` are shortened already.
+inline void add_to_slow_log(WorkerCore& worker, const ClientState& client, std::vector<std::string> words,
+                            int64_t us) {
+    worker.node.slow_log.add_shortened(std::move(words), us, worker.now_ms / 1000, client.address,
+                                       client.name, static_cast<size_t>(worker.live.slowlog_max_len.load()));
+}
+
+inline void note_latency_spike(WorkerCore& worker, const CommandSpec& spec, int64_t us) {
+    const int64_t spike_ms = worker.live.latency_monitor_threshold_ms.load(std::memory_order_relaxed);
     if (spike_ms != 0 && us / 1000 >= spike_ms)
         worker.node.latency.add((spec.flags & kFast) != 0 ? "fast-command" : "command", us / 1000,
                                 worker.now_ms / 1000);
+}
+
+/// Adds a command that took `us` microseconds to the slow log and the latency monitor, by their thresholds.
+[[gnu::noinline]] inline void note_if_slow(WorkerCore& worker, const ClientCore& client,
+                                           const CommandSpec& spec, Args args, int64_t us) {
+    if (client.trace == nullptr && is_for_slow_log(worker, us) && (spec.flags & kSkipSlowlog) == 0)
+        add_to_slow_log(worker, *client.state, ShortenedWords(ShownWords(spec, args)).strings(), us);
+    note_latency_spike(worker, spec, us);
+}
+
+/// Adds a command of a transaction or script to the trace. `failed_reply` is empty unless it has an error.
+[[gnu::noinline]] inline void trace_inner_command(RoutedTrace& trace, const CommandSpec& spec, Args args,
+                                                  uint64_t ns, std::string_view failed_reply) {
+    trace.contents.count_call(spec, ns);
+    if (failed_reply.starts_with('-'))
+        trace.contents.count_failure(spec, failed_reply.substr(1, failed_reply.find('\r') - 1));
+    else if (!failed_reply.empty() && (spec.flags & kRunsCommands) == 0)
+        trace.contents.count_failure(spec, {});
+    const bool may_be_slow = static_cast<int64_t>(ns / 1000) >= CommandTrace::kFastUs ||
+                             (trace.route.flags & kTraceFastCommands) != 0;
+    if (may_be_slow && (spec.flags & kSkipSlowlog) == 0)
+        trace.contents.add(TraceRecord::Kind::slow, 0, ns, ShownWords(spec, args));
 }
 
 /// Records a command for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS. A script stands for the commands that it
@@ -85,10 +116,19 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
     const LiveSettings& live = worker.live;
     const uint64_t end = Stopwatch::ticks();
     const uint64_t ns = Stopwatch::to_ns(end - timing.start);
-    worker.stats.called(spec, ns, live.latency_tracking.load(std::memory_order_relaxed));
-    count_processed(worker, client);
-    if (__builtin_expect(client.reply.errors() != errors_before, 0))
-        count_failure(worker, spec, client.output.view().substr(reply_mark));
+    const bool has_failed = client.reply.errors() != errors_before;
+    if (__builtin_expect(client.trace == nullptr, 1)) {
+        worker.stats.called(spec, ns, live.latency_tracking.load(std::memory_order_relaxed));
+        count_processed(worker, client);
+        if (__builtin_expect(has_failed, 0))
+            count_failure(worker, spec, client.output.view().substr(reply_mark));
+    } else if (const uint64_t traced_ns = worker.node.environment.traces_have_times ? ns : 0;
+               timing.is_inner) {
+        trace_inner_command(*client.trace, spec, args, traced_ns,
+                            has_failed ? client.output.view().substr(reply_mark) : std::string_view());
+    } else {
+        client.trace->contents.totals.ns += traced_ns;
+    }
     const auto us = static_cast<int64_t>(ns / 1000);
     // The latency monitor counts whole milliseconds. A negative threshold turns the slow log off.
     if (__builtin_expect(us >= 1000 || us >= live.slowlog_log_slower_than_us.load(std::memory_order_relaxed),
@@ -100,14 +140,27 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
     return end;
 }
 
+/// A script is shown before its commands, although its row says to skip it.
+inline bool is_monitored(const CommandSpec& spec) {
+    return (spec.flags & (kSkipMonitor | kAdmin | kInternal)) == 0 || runs_lua(spec);
+}
+
 /// `source`: empty for the client's address.
-inline void show_to_monitors(WorkerCore& worker, const ClientState& client, const CommandSpec& spec,
-                             Args args, std::string_view source = {}) {
-    if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
-    if ((spec.flags & (kSkipMonitor | kAdmin)) != 0 && !runs_lua(spec))
-        return;  // a script is shown before its commands
-    worker.node.monitors.feed(worker.node.environment.clock.wall_us(), client.db,
-                              source.empty() ? client.address : source, ShownWords(spec, args));
+inline void show_to_monitors(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args,
+                             std::string_view source = {}) {
+    if (__builtin_expect(!worker.node.monitors.any(), 1) || client.trace != nullptr || !is_monitored(spec))
+        return;
+    worker.node.monitors.feed(worker.node.environment.clock.wall_us(), client.state->db,
+                              source.empty() ? client.state->address : source, ShownWords(spec, args));
+}
+
+/// The same for a command of a transaction or script, whose monitors may be on another node.
+inline void show_inner_command(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
+                               Args args, std::string_view source) {
+    if (client.trace == nullptr) return show_to_monitors(worker, client, spec, args, source);
+    if ((client.trace->route.flags & kTraceForMonitor) == 0 || !is_monitored(spec)) return;
+    client.trace->contents.add(source.empty() ? TraceRecord::Kind::queued : TraceRecord::Kind::scripted,
+                               client.state->db, 0, ShownWords(spec, args));
 }
 
 }  // namespace torc

@@ -19,9 +19,23 @@ namespace torc {
 namespace {
 
 /// Of a command that was counted when it began to wait.
-void count_late_error(WorkerCore& worker, const CommandSpec& spec, std::string_view error) {
-    worker.stats.failed(spec);
-    worker.node.error_stats.count(error);
+void count_late_error(const ClientCore& client, const CommandSpec& spec, std::string_view error) {
+    if (client.trace != nullptr) return;  // the client's node counts it
+    client.worker.stats.failed(spec);
+    client.worker.node.error_stats.count(error);
+}
+
+/// Counts the command's key lookups in its trace. An attempt that has to be repeated leaves nothing there.
+Outcome dispatch_traced(ClientCore& client, const Prepared& command) {
+    KeyspaceCounters lookups;
+    KeyspaceCounters* const own = std::exchange(client.worker.run.lookups, &lookups);
+    const Outcome outcome = dispatch(client.worker, client, command);
+    client.worker.run.lookups = own;
+    CommandTrace& trace = client.trace->contents;
+    trace.totals.hits += lookups.hits.load(std::memory_order_relaxed);
+    trace.totals.misses += lookups.misses.load(std::memory_order_relaxed);
+    if (outcome == Outcome::again) trace = {};
+    return outcome;
 }
 
 }  // namespace
@@ -178,7 +192,7 @@ bool ClientCore::run_one(const Prepared& command) {
     const size_t mark = output.size();
     const bool behind = !replies->empty();
     const uint32_t unmarked_before = unmarked_replies;
-    const Outcome outcome = dispatch(worker, *this, command);
+    const Outcome outcome = trace == nullptr ? dispatch(worker, *this, command) : dispatch_traced(*this, command);
     if (outcome == Outcome::done) settle_reply(mark, behind, unmarked_before);
     if (outcome != Outcome::again) cluster.end_command();
     return after(outcome, command);
@@ -323,7 +337,7 @@ void ClientCore::finish_key_wait() {
         const std::vector<std::string_view> args(wait->words.begin(), wait->words.end());
         note_usage(worker, *this, {*wait->spec, args, 0, 0, wait->reply.size()});
     }
-    if (wait->reply.starts_with('-')) count_late_error(worker, *wait->spec, std::string_view(wait->reply).substr(1));
+    if (wait->reply.starts_with('-')) count_late_error(*this, *wait->spec, std::string_view(wait->reply).substr(1));
     seen_lsn = std::max(seen_lsn, wait->lsn);
     own_lsn = std::max(own_lsn, wait->lsn);
     if (wait->lsn != 0) state->last_write_lsn = wait->lsn;
@@ -384,7 +398,7 @@ void ClientCore::finish_block(bool timed_out, bool with_error) {
     ++unmarked_replies;
     if (with_error) {
         reply.error(kUnblocked);
-        count_late_error(worker, *state->last_command.load(), kUnblocked);
+        count_late_error(*this, *state->last_command.load(), kUnblocked);
     } else if (block.finish != nullptr) {
         const CommandSpec* spec = state->last_command.load();
         Keyspace& keys = selected_keyspace(worker, *state);
@@ -393,7 +407,10 @@ void ClientCore::finish_block(bool timed_out, bool with_error) {
         state->block.arguments[1] = block.arguments[1];
         state->block.lsn = block.lsn;
         Call call{*spec, {}, keys, *state, *worker.node.view, reply, worker.now_ms};
+        const size_t mark = reply.position();
         block.finish(call, timed_out);
+        if (const std::string_view text = output.view().substr(mark); text.starts_with('-'))
+            count_late_error(*this, *spec, text.substr(1));
         state->block = Block{};
     }
     end_reply();

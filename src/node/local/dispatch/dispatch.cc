@@ -21,7 +21,9 @@
 #include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/effects.h"
 #include "node/local/dispatch/fetched_keys.h"
+#include "node/local/dispatch/forward_accounting.h"
 #include "node/local/dispatch/gates.h"
+#include "node/local/dispatch/late_commands.h"
 #include "node/local/dispatch/migration.h"
 #include "node/local/dispatch/refusals.h"
 #include "node/local/dispatch/reserved_keys.h"
@@ -393,7 +395,7 @@ template <bool kShort>
         run.store.begin(worker.batch, worker.now_ms);
     const bool walks = !kShort && (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kRunsCommands)) != 0;
     if (__builtin_expect(walks, 0)) begin_walk(worker, client, spec);
-    if (!kShort && (spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, *client.state, spec, args);
+    if (!kShort && (spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, client, spec, args);
     const unsigned db = client.state->db.load(std::memory_order_relaxed);
     try {
         if (__builtin_expect(!run_if_resident<kShort>(worker, client, command, args, mark), 0)) {
@@ -437,7 +439,7 @@ Outcome run_meanwhile(WorkerCore& worker, ClientCore& client, const CommandSpec&
     const Timing timing{Stopwatch::ticks()};
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
-    show_to_monitors(worker, *client.state, spec, args);
+    show_to_monitors(worker, client, spec, args);
     client.reply_begin = mark;
     const ReplyRoom room = room_of_reply(client);
     Call call{spec,
@@ -458,13 +460,19 @@ Outcome run_meanwhile(WorkerCore& worker, ClientCore& client, const CommandSpec&
 /// On a cluster: where it runs. Nothing when it's here, else how dispatch() ends.
 std::optional<Outcome> route(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args,
                              size_t mark) {
+    if (__builtin_expect(client.cluster.awaits_trace, 0) && !client.replies->empty()) {
+        client.pause = Pause::replies;
+        return Outcome::again;
+    }
+    client.cluster.awaits_trace = false;
+    client.cluster.routed_reply = client.replies->next_number();
     std::string error;
     switch (worker.coordinator->route(client, command, args, error)) {
         case Routed::here:
             return std::nullopt;
         case Routed::elsewhere:
         case Routed::answered:
-            count_processed(worker, client);
+            if (client.feeder == nullptr) account_routed(client, *command.spec, words_of(worker, command));
             break;
         case Routed::wait:
             return Outcome::again;
@@ -484,7 +492,7 @@ Outcome done_or_blocked(ClientCore& client) {
 
 [[gnu::noinline]] Outcome dispatch_through_gates(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     worker.short_path.close();
-    if (__builtin_expect(client.migration != nullptr, 0)) return resume_migration(worker, client);
+    if (__builtin_expect(client.late != nullptr, 0)) return resume_late_commands(worker, client);
     const Args args = words_of(worker, command);
     ClientState& state = *client.state;
     const size_t mark = client.reply.position();
@@ -536,7 +544,7 @@ Outcome done_or_blocked(ClientCore& client) {
             client.pause = Pause::client_pause;
             return Outcome::again;
         }
-        if (has_migration(client, spec)) return begin_migration(worker, client, command);
+        if (has_late_commands(client, spec)) return begin_late_commands(worker, client, command);
     }
     if (__builtin_expect(!log_has_room(worker, client, spec, args), 0)) {
         client.pause = Pause::room;
@@ -557,7 +565,7 @@ Outcome done_or_blocked(ClientCore& client) {
     const Outcome outcome =
         meanwhile ? run_meanwhile(worker, client, spec, args) : run_locked<false>(worker, client, command, args);
     if (outcome != Outcome::done) return outcome;
-    if ((spec.flags & kMonitorAfter) != 0) show_to_monitors(worker, state, spec, args);
+    if ((spec.flags & kMonitorAfter) != 0) show_to_monitors(worker, client, spec, args);
     if (!client.reply_is_pending) ++client.unmarked_replies;
     return done_or_blocked(client);
 }
@@ -593,10 +601,10 @@ bool inside_exec() {
 
 void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args,
                 std::string_view source) {
-    const Timing timing{Stopwatch::ticks()};
+    const Timing timing{Stopwatch::ticks(), true};
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
-    show_to_monitors(worker, *client.state, spec, args, source);
+    show_inner_command(worker, client, spec, args, source);
     if (worker.coordinator != nullptr && note_inner_command(worker, client, spec, args)) {
         account(worker, client, spec, args, timing, mark, errors_before);
         return;

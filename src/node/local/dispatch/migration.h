@@ -1,9 +1,8 @@
 // Takes MIGRATE out of the dispatcher's usual path, since it waits for another server. The node that received
 // the command hands it to a thread (NodeCore::start_migration) and pauses only this connection.
 //
-// A transaction can't wait while it holds its locks. So EXEC runs without its MIGRATEs, these run as soon as
-// it has committed, and their replies take their places in EXEC's. A transaction whose later commands could
-// notice that order is refused.
+// In a transaction it runs after the other commands (late_commands.h). A transaction whose later commands
+// could notice that order is refused.
 //
 // Thread rule: the connection's thread, except where MigrationJob says otherwise.
 #pragma once
@@ -36,12 +35,17 @@ struct MigrationJob {
     }
 };
 
-/// True for MIGRATE, and for an EXEC that would run one.
-bool has_migration(const ClientCore& client, const CommandSpec& spec);
-/// For such a command that has passed the gates.
-Outcome begin_migration(WorkerCore& worker, ClientCore& client, const Prepared& command);
-/// Takes the place of the command while ClientCore::migration is set. Replies once the job is done.
-Outcome resume_migration(WorkerCore& worker, ClientCore& client);
+constexpr bool migrates(const CommandSpec& spec) {
+    return (spec.flags & kMigrates) != 0;
+}
+
+/// The error of the client's MIGRATE, or of its transaction with one. Empty if it can run.
+std::string refusal_of_migration(const WorkerCore& worker, const ClientState& client);
+/// Parses and checks a MIGRATE that runs in this database.
+MigrationJob::Move begin_move(WorkerCore& worker, ClientCore& client, const QueuedCommand& queued, DbId db);
+/// Writes its reply, and counts it.
+void end_move(WorkerCore& worker, ClientCore& client, const QueuedCommand& queued,
+              const MigrationJob::Move& move);
 
 /// True if the command writes a key whose writers a migration holds back (commands/keys/migrating_keys.h).
 bool waits_for_migration(const WorkerCore& worker, const ClientState& client, const CommandSpec& spec,

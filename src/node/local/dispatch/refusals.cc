@@ -60,6 +60,7 @@ void refuse_command(WorkerCore& worker, ClientCore& client, const Prepared& comm
         client.state->multi_failed = true;
     }
     client.reply.error(text);
+    if (client.trace != nullptr) return;  // the client's node counts the error
     worker.node.error_stats.count(text);
     if (command.spec != nullptr && (command.spec->flags & kInternal) == 0)
         worker.stats.rejected(*command.spec);

@@ -42,7 +42,7 @@ bool note_keys(WorkerCore& worker, const ClientState& client, const CommandSpec&
     if (is_irreversible(spec)) return false;
     if (!has_effects(spec)) return true;
     std::vector<KeyPosition> keys;
-    if (!find_keys(spec, args, keys)) return false;
+    if (!find_keys(spec, args, keys)) return true;  // the command reports the error, and changes nothing
     for (const DbId db : databases_of(worker, client, spec, args)) {
         for (const KeyPosition& key : keys) {
             const CellName name(db, args[static_cast<size_t>(key.index)]);
@@ -72,7 +72,17 @@ void watch_again(NodeCore& node, const std::shared_ptr<WatchState>& watch) {
 
 bool is_irreversible(const CommandSpec& spec) {
     if (!spec.keys.empty() || runs_lua(spec) || (spec.flags & kPublishes) != 0) return false;
-    return has_effects(spec) || (spec.flags & kFast) == 0;
+    if (has_effects(spec) || (walks_keys(spec) && (spec.flags & kFast) == 0)) return true;
+    return (spec.flags & kNoScript) != 0 && (spec.flags & (kAdmin | kChangesConnection)) != 0;
+}
+
+bool has_irreversible_script(const ClientState& client) {
+    bool is_past_undo = false;
+    for (const QueuedCommand& queued : client.queue) {
+        if (is_past_undo && runs_lua(*queued.spec)) return !client.multi_failed;
+        is_past_undo |= is_irreversible(*queued.spec);
+    }
+    return false;
 }
 
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {

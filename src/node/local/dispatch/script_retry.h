@@ -11,14 +11,19 @@
 namespace torc {
 
 struct ClientCore;
+struct ClientState;
 struct CommandSpec;
 struct WorkerCore;
 
 /// Thrown when such a script has ended, outside of Lua. Only the dispatcher catches it.
 struct ScriptRunsAgain {};
 
-/// True for commands that can't be taken back, such as FLUSHALL and CONFIG SET.
+/// True for commands that can be neither taken back nor repeated, such as FLUSHALL and CONFIG SET. Those that
+/// a script may call need all slots, so the script is taken back before they run.
 bool is_irreversible(const CommandSpec& spec);
+/// True if a script in the client's transaction follows such a command. That transaction must not begin
+/// while the ring may still switch.
+bool has_irreversible_script(const ClientState& client);
 /// Starts recording the command's changes, if it may have to be taken back.
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
 /// Records the keys that a command of the script or transaction is about to change. A command with effects

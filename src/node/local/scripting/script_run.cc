@@ -107,7 +107,12 @@ std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
     if (!arity_fits(spec, words.size())) return "ERR Wrong number of args calling Redis command from script";
     if ((spec.flags & kNoScript) != 0) return "ERR This Redis command is not allowed from script";
     if (const Denial denial = node_.users.check(*client_.state, spec, words)) {
-        note_denial(node_, *client_.state, denial, "lua");
+        const std::string_view object[] = {denial.object};
+        if (client_.trace == nullptr)
+            note_denial(node_, *client_.state, denial, "lua");
+        else
+            client_.trace->contents.add(TraceRecord::Kind::denial, static_cast<uint64_t>(denial.reason), 0,
+                                        object);
         return "ERR ACL failure in script: " + denial_text(denial, client_.state->user);
     }
     if (changes_nothing() && has_effects(spec))
@@ -260,7 +265,7 @@ const char* ScriptRun::look_around() {
         !client_.worker.serve_meanwhile(client_) || (is_clustered && node_.is_stopping.load());
     if (must_end && !kill()) leave();
     if (is_killed()) return kKilled;
-    // From then on the commands of other nodes' clients fail, and those clients can't kill the script.
+    // From then on the commands of other nodes' clients fail.
     if (is_clustered && !has_written() && duration_ms() >= DeadlineExtensions::kLongestMs)
         return kTooLongForCluster;
     return nullptr;

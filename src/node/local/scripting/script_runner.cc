@@ -118,4 +118,13 @@ Scripts::Kill ScriptRunner::kill(Kind kind) {
     return node_.running_script.kill(kind);
 }
 
+uint64_t ScriptRunner::kill_on_peers(Kind kind) {
+    if (node_.cluster == nullptr || node_.cluster->topology()->peers.empty()) return 0;
+    return node_.cluster->script_kills.request(kind);
+}
+
+std::optional<Scripts::Kill> ScriptRunner::outcome_on_peers(uint64_t request) const {
+    return node_.cluster->script_kills.outcome(request);
+}
+
 }  // namespace torc

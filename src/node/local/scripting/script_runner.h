@@ -24,6 +24,8 @@ class ScriptRunner final : public Scripts {
     void flush(Call& call) override;
     std::optional<Running> running() const override;
     Kill kill(Kind kind) override;
+    uint64_t kill_on_peers(Kind kind) override;
+    std::optional<Kill> outcome_on_peers(uint64_t request) const override;
 
     // ---- for INFO
     ScriptCache::Stats cache_stats() const { return cache_.stats(); }

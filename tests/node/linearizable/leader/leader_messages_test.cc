@@ -33,7 +33,7 @@ TEST(LeaderMessages, UnknownGroupsAndTypesAreMalformed) {
     std::string begin, request, reply;
     append_begin(begin, 5, {{1, 2}, 3, kGroups, {6, 7, 8}});
     append_request(request, 5, static_cast<RequestType>(7));
-    append_message(reply, LeaderReply{static_cast<ReplyType>(8)});
+    append_message(reply, LeaderReply{static_cast<ReplyType>(9)});
     EXPECT_FALSE(decode_leader_request(without_message_head(begin)));
     EXPECT_FALSE(decode_leader_request(without_message_head(request)));
     EXPECT_FALSE(decode_leader_reply(without_message_head(reply)));

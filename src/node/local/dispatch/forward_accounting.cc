@@ -1,0 +1,106 @@
+#include "node/local/dispatch/forward_accounting.h"
+
+#include <memory>
+
+#include "commands/acl/access_rules.h"
+#include "node/local/dispatch/accounting.h"
+#include "node/local/dispatch/gates.h"
+
+namespace torc {
+namespace {
+namespace forward_accounting_cc {
+
+/// Returns null for a command that only the peer's release has.
+const CommandSpec* find_by_full_name(std::string_view name) {
+    const size_t bar = name.find('|');
+    const CommandSpec* const spec = CommandTable::instance().find(name.substr(0, bar));
+    if (spec == nullptr || bar == std::string_view::npos) return spec;
+    return CommandTable::find_subcommand(*spec, name.substr(bar + 1));
+}
+
+void count_calls(WorkerCore& worker, const TraceRecord& record) {
+    const CommandSpec* const spec = find_by_full_name(record.words.front());
+    if (spec == nullptr || record.number == 0) return;
+    worker.stats.called(*spec, record.ns / record.number, worker.live.latency_tracking.load(), record.number);
+    KeyspaceCounters::add(worker.traffic.commands, record.number);
+}
+
+void count_failures(WorkerCore& worker, const TraceRecord& record) {
+    if (const CommandSpec* const spec = find_by_full_name(record.words.front()))
+        worker.stats.failed(*spec, record.number);
+    if (!record.words.back().empty()) worker.node.error_stats.count(record.words.back(), record.number);
+}
+
+void enter(WorkerCore& worker, ClientState& client, const TraceRecord& record) {
+    using Kind = TraceRecord::Kind;
+    NodeCore& node = worker.node;
+    switch (record.kind) {
+        case Kind::calls:
+            return count_calls(worker, record);
+        case Kind::failures:
+            return count_failures(worker, record);
+        case Kind::queued:
+        case Kind::scripted:
+            return node.monitors.feed(node.environment.clock.wall_us(), static_cast<unsigned>(record.number),
+                                      record.kind == Kind::scripted ? "lua" : client.address, record.words);
+        case Kind::slow:
+            if (const auto us = static_cast<int64_t>(record.ns / 1000); is_for_slow_log(worker, us))
+                add_to_slow_log(worker, client, {record.words.begin(), record.words.end()}, us);
+            return;
+        case Kind::denial:
+            if (record.number > static_cast<uint64_t>(Denial::Reason::channel)) return;
+            return note_denial(
+                node, client, {static_cast<Denial::Reason>(record.number), std::string(record.words.front())},
+                "lua");
+    }
+}
+
+}  // namespace forward_accounting_cc
+}  // namespace
+
+TraceRoute trace_route_of(const ClientCore& client) {
+    if (client.feeder != nullptr) return client.trace == nullptr ? TraceRoute{} : client.trace->route;
+    const int64_t slow_us = client.worker.live.slowlog_log_slower_than_us.load(std::memory_order_relaxed);
+    TraceRoute route{kTraced, 0, client.cluster.routed_reply, client.replies};
+    if (client.worker.node.monitors.any()) route.flags |= kTraceForMonitor;
+    if (slow_us >= 0 && slow_us < CommandTrace::kFastUs) route.flags |= kTraceFastCommands;
+    return route;
+}
+
+void account_routed(ClientCore& client, const CommandSpec& spec, Args args) {
+    WorkerCore& worker = client.worker;
+    worker.stats.called(spec, 0, false);
+    count_processed(worker, client);
+    const bool is_pending = client.replies->attach(
+        client.cluster.routed_reply, std::make_unique<ForwardedCommand>(spec, ShownWords(spec, args)));
+    if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
+    if (!is_pending || (spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, client, spec, args);
+    client.cluster.awaits_trace = is_pending && (spec.flags & kRunsCommands) != 0;
+}
+
+void account_trace(ClientCore& client, uint64_t number, std::string_view bytes) {
+    ForwardedCommand* const command = client.replies->attached(number);
+    const std::optional<DecodedTrace> trace = decode_trace(bytes);
+    if (command == nullptr || !trace) return;
+    command->ns += trace->totals.ns;
+    KeyspaceCounters::add(client.worker.counters.hits, trace->totals.hits);
+    KeyspaceCounters::add(client.worker.counters.misses, trace->totals.misses);
+    for (const TraceRecord& record : trace->records)
+        forward_accounting_cc::enter(client.worker, *client.state, record);
+}
+
+void account_reply(ClientCore& client, const ForwardedCommand& command, std::string_view reply) {
+    WorkerCore& worker = client.worker;
+    const CommandSpec& spec = command.spec;
+    worker.stats.took(spec, command.ns, worker.live.latency_tracking.load(std::memory_order_relaxed));
+    if (reply.starts_with('-')) count_failure(worker, spec, reply);
+    const auto us = static_cast<int64_t>(command.ns / 1000);
+    if (is_for_slow_log(worker, us) && (spec.flags & kSkipSlowlog) == 0)
+        add_to_slow_log(worker, *client.state, command.words.strings(), us);
+    note_latency_spike(worker, spec, us);
+    if ((spec.flags & kMonitorAfter) == 0 || !client.cluster.awaits_trace) return;
+    const std::vector<std::string> words = command.words.strings();
+    show_to_monitors(worker, client, spec, std::vector<std::string_view>(words.begin(), words.end()));
+}
+
+}  // namespace torc

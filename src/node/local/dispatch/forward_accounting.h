@@ -1,0 +1,23 @@
+// Accounts for a command on its client's node, wherever it runs. That node counts the call and shows it to
+// monitors when it forwards the command, and counts its error when the reply leaves. So a command counts
+// once, even if it is split, rewritten or sent again. Its time, its key lookups and the commands inside it
+// come from traces (stats/command_trace.h).
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "node/local/clients/client_core.h"
+
+namespace torc {
+
+/// The route for the traces of the command that is being routed.
+TraceRoute trace_route_of(const ClientCore& client);
+/// Counts a client's command that the router has forwarded or answered.
+void account_routed(ClientCore& client, const CommandSpec& spec, Args args);
+/// Enters a trace of the command that has this reply number. Ignores a malformed trace.
+void account_trace(ClientCore& client, uint64_t number, std::string_view bytes);
+
+}  // namespace torc

@@ -1,0 +1,89 @@
+#include "stats/command_trace.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/varint.h"
+#include "commands/acl/access_rules.h"
+#include "stats/error_stats.h"
+#include "stats/slow_log.h"
+
+namespace torc {
+namespace {
+
+template <class Words>
+void append_trace_record(std::string& to, TraceRecord::Kind kind, uint64_t number, uint64_t ns,
+                         const Words& words) {
+    to.push_back(static_cast<char>(kind));
+    append_varint(to, number);
+    append_varint(to, ns);
+    append_varint(to, words.size());
+    for (const auto& word : words) append_text(to, word);
+}
+
+}  // namespace
+
+CommandTrace::Inner& CommandTrace::inner() {
+    if (inner_ == nullptr) inner_ = std::make_unique<Inner>();
+    return *inner_;
+}
+
+void CommandTrace::count_call(const CommandSpec& spec, uint64_t ns) {
+    std::vector<Calls>& calls = inner().calls;
+    const auto found = std::ranges::find(calls, &spec, &Calls::spec);
+    if (found == calls.end()) return calls.push_back({&spec, 1, ns});
+    ++found->count;
+    found->ns += ns;
+}
+
+void CommandTrace::count_failure(const CommandSpec& spec, std::string_view error) {
+    const std::string_view code = error.substr(0, std::min(error.find(' '), ErrorStats::kMaxCodeBytes + 1));
+    ++inner().failures[{full_command_name(spec), std::string(code)}];
+}
+
+void CommandTrace::add(TraceRecord::Kind kind, uint64_t number, uint64_t ns, Args words) {
+    std::string& records = inner().records;
+    size_t bytes = records.size();
+    if (bytes >= kMaxRecordBytes) return;
+    for (const std::string_view word : words) bytes += word.size() + 1;
+    if (kind == TraceRecord::Kind::slow || bytes > kMaxRecordBytes)
+        append_trace_record(records, kind, number, ns, ShortenedWords(words).strings());
+    else
+        append_trace_record(records, kind, number, ns, words);
+}
+
+void CommandTrace::encode(std::string& into) const {
+    into.clear();
+    for (const uint64_t total : {totals.ns, totals.hits, totals.misses}) append_varint(into, total);
+    if (inner_ == nullptr) return;
+    for (const Calls& calls : inner_->calls)
+        append_trace_record(into, TraceRecord::Kind::calls, calls.count, calls.ns,
+                            std::array{full_command_name(*calls.spec)});
+    for (const auto& [failure, count] : inner_->failures)
+        append_trace_record(into, TraceRecord::Kind::failures, count, 0,
+                            std::array{failure.first, failure.second});
+    into += inner_->records;
+}
+
+std::optional<DecodedTrace> decode_trace(std::string_view bytes) {
+    ByteReader in(bytes);
+    DecodedTrace trace;
+    trace.totals.ns = in.varint();
+    trace.totals.hits = in.varint();
+    trace.totals.misses = in.varint();
+    while (!in.at_end()) {
+        TraceRecord& record = trace.records.emplace_back();
+        record.kind = static_cast<TraceRecord::Kind>(in.fixed<uint8_t>());
+        record.number = in.varint();
+        record.ns = in.varint();
+        const uint64_t words = in.varint();
+        if (words == 0 || words > in.left()) return std::nullopt;
+        record.words.resize(words);
+        for (std::string_view& word : record.words) word = in.text();
+    }
+    if (!in.ok()) return std::nullopt;
+    return trace;
+}
+
+}  // namespace torc

@@ -1,0 +1,95 @@
+// The statistics, logs and node commands of a node that forwards its clients' commands.
+#include "tests/sim/cluster_modes_fixture.h"
+
+namespace torc {
+namespace {
+
+/// Forming a cluster takes most of the time, so one test runs all checks.
+class ForwardingNode : public ClusterModesFixture {
+  protected:
+    static auto has(const std::string& pattern) { return testing::ContainsRegex(pattern); }
+
+    void run_workload() {
+        const std::string sha =
+            ask(b_, "SCRIPT LOAD \"redis.pcall('lpop', KEYS[1]) return redis.call('get', KEYS[1])\"")
+                .substr(5, 40);
+        const Connection client = connect(b_);
+        write(client, {"CLIENT SETNAME app", "SET {t}a 1", "LPUSH {t}a x", "MULTI", "INCR {t}a", "EXEC",
+                       "EVALSHA " + sha + " 1 {t}a", "MGET {t}a b c d", "BLPOP {t}jobs 0"});
+        cluster_.run_for(500 * kMs);
+        EXPECT_EQ(ask(b_, "RPUSH {t}jobs job"), ":1\r\n");
+        EXPECT_THAT(read(client), testing::EndsWith(bulk("job")));
+    }
+
+    void expect_commands_on_their_clients_node() {
+        const Connection near = connect(b_), far = connect(a_);
+        ask(near, {"CONFIG SET slowlog-log-slower-than 0", "MONITOR"});
+        ask(far, {"CONFIG SET slowlog-log-slower-than 0", "MONITOR"});
+        run_workload();
+        EXPECT_THAT(*near.received,
+                    has("\"SET\".*LPUSH.*MULTI.*INCR.*EXEC.*EVALSHA.*lua. \"lpop.*lua. \"get.*"
+                        "MGET\" \".t.a\" \"b\" \"c\" \"d\".*BLPOP.*RPUSH"));
+        EXPECT_EQ(std::ranges::count(*near.received, '\n'), 13);
+        EXPECT_EQ(*far.received, "");
+        EXPECT_THAT(ask(b_, "SLOWLOG GET 20"), has("MGET.*EVALSHA.*lpop.*INCR.*LPUSH.*app"));
+        EXPECT_THAT(ask(a_, "SLOWLOG GET 20"), testing::Not(has("bus:0")));
+    }
+
+    void expect_each_command_counted_once() {
+        const std::string sections = "INFO stats commandstats errorstats latencystats";
+        const std::string info = ask(b_, sections);
+        for (const std::string name :
+             {"set", "lpush", "incr", "exec", "evalsha", "lpop", "get", "mget", "blpop"})
+            EXPECT_THAT(info,
+                        testing::AllOf(has("cmdstat_" + name + ":calls=1,"), has("usec_" + name + ":")));
+        for (const char* const line :
+             {"cmdstat_lpush:[^\r]*failed_calls=1", "cmdstat_lpop:[^\r]*failed_calls=1",
+              "errorstat_WRONGTYPE:count=2\r", "keyspace_hits:2\r", "keyspace_misses:3\r"})
+            EXPECT_THAT(info, has(line));
+        for (const unsigned other : {a_, c_})
+            EXPECT_THAT(ask(other, sections),
+                        testing::Not(has(
+                            "cmdstat_(s|l|e|g|b|mget|incr)[^l]|errorstat_|keyspace_(hits|misses):[1-9]")));
+    }
+
+    void expect_denials_in_the_own_log() {
+        ask(connect(b_),
+            {"ACL SETUSER u on nopass ~* +eval", "AUTH u any", "EVAL \"redis.call('get', KEYS[1])\" 1 {t}a"});
+        EXPECT_THAT(ask(b_, "ACL LOG"), has("lua.*get"));
+        EXPECT_EQ(ask(a_, "ACL LOG"), "*0\r\n");
+    }
+
+    void expect_node_commands_to_stay() {
+        const Connection client = connect(b_);
+        EXPECT_THAT(ask(client, {"WATCH {t}n", "SET {t}n 0", "MULTI", "CLIENT SETNAME no", "INCR {t}n",
+                                 "EXEC", "CLIENT GETNAME"}),
+                    testing::EndsWith("*-1\r\n$-1\r\n"));
+        EXPECT_THAT(ask(client, {"MULTI", "CLIENT SETNAME me", "INCR {t}n", "CLIENT PAUSE 60000 WRITE",
+                                 "INCR {t}n", "EXEC", "CLIENT GETNAME", "INCR {t}n"}),
+                    testing::EndsWith("*4\r\n+OK\r\n:1\r\n+OK\r\n:2\r\n" + bulk("me")));
+        EXPECT_EQ(ask(c_, "INCR {t}n"), ":3\r\n");
+        ask(b_, "CLIENT UNPAUSE");
+        EXPECT_EQ(read(client), ":4\r\n");
+    }
+
+    void expect_to_wait_for_a_paused_coordinator() {
+        ask(a_, "CLIENT PAUSE 3000 WRITE");
+        EXPECT_EQ(ask(b_, "INCR {t}paused"), ":1\r\n");
+    }
+};
+
+TEST_P(ForwardingNode, AnswersForItsOwnClients) {
+    expect_commands_on_their_clients_node();
+    expect_each_command_counted_once();
+    expect_denials_in_the_own_log();
+    expect_node_commands_to_stay();
+    expect_to_wait_for_a_paused_coordinator();
+    EXPECT_THAT(ask(b_, "SCRIPT KILL"), testing::StartsWith("-NOTBUSY"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Modes, ForwardingNode,
+                         testing::Values(ClusterMode{false, true, 3}, ClusterMode{true, false, 3}),
+                         testing::PrintToStringParamName());
+
+}  // namespace
+}  // namespace torc
