@@ -8,6 +8,8 @@
 #
 #     kubectl exec torc-0 -- redis-cli TORC.RING CREATE
 #
+# For cluster clients, add --cluster-client-port 7379 below, and that port to both services (docs/cluster/clients.md).
+#
 # To grow, raise `replicas`: a new node joins by itself.
 # To shrink, drain the last pod, lower `replicas` by one, and delete the pod's volume. A later pod would otherwise start
 # on that volume, as a node that has left the ring:

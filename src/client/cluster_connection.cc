@@ -32,6 +32,12 @@ Result<std::string> only_reply(Result<std::vector<std::string>> replies) {
 
 }  // namespace
 
+std::string address_in_slot_map(const ReplyTree& node) {
+    // The host is null under `cluster-preferred-endpoint-type unknown-endpoint`.
+    const ReplyTree& host = node.items[0].is_null ? node.items.back()["ip"] : node.items[0];
+    return host.text + ":" + node.items[1].text;
+}
+
 bool is_transient_error(std::string_view error) {
     return std::ranges::count(kTransientErrors, error.substr(0, error.find_first_of(" \r"))) != 0;
 }
@@ -64,6 +70,8 @@ Result<CommandPipe*> ClusterConnection::pipe_to(const std::string& node) {
             [stop](ServerSocket::Time waited) { return waited < kSilenceAfterStop || !stop->load(); });
     CommandPipe pipe(std::move(*socket));
     if (const auto logged_in = pipe.log_in(access_.login()); !logged_in) return fail(logged_in.error());
+    if (const auto named = access_.is_tool ? pipe.introduce_tool() : Result<void>(); !named)
+        return fail(named.error());
     return &pipes_.emplace(node, std::move(pipe)).first->second;
 }
 
@@ -119,8 +127,11 @@ Result<void> ClusterConnection::try_node(Request& request, const std::string& no
 std::string ClusterConnection::next_node(const Request& request, std::string_view reply) const {
     if (!reply.starts_with('-') || request.repeats == Request::Repeats::never) return {};
     const std::string_view error = error_text_of(reply);
-    if (access_.retry.follows_moved && error.starts_with("MOVED "))
-        return std::string(error.substr(error.rfind(' ') + 1));
+    if (access_.retry.follows_moved && error.starts_with("MOVED ")) {
+        const std::string target(error.substr(error.rfind(' ') + 1));
+        const bool lacks_host = target.rfind(':') == 0;
+        return lacks_host ? request.node.substr(0, request.node.rfind(':')) + target : target;
+    }
     const bool is_safe = request.repeats == Request::Repeats::always || !error.starts_with("INDOUBT");
     return access_.retry.timeout.count() != 0 && is_transient_error(error) && is_safe ? request.node : "";
 }

@@ -40,6 +40,7 @@ struct ServerAccess {
     std::function<Login()> login = [] { return Login(); };
     ServerSocket::Time timeout = ServerSocket::kNoTimeout;  // of the sockets
     RetryPolicy retry = {};
+    bool is_tool = false;  // see CommandPipe::introduce_tool()
 };
 
 /// The other nodes get the same TLS settings and login.
@@ -92,6 +93,9 @@ class ClusterConnection {
     std::map<std::string, CommandPipe> pipes_;  // by node
     std::optional<ServerSocket::Time> stopped_at_;
 };
+
+/// Returns the HOST:PORT of a node in a reply to CLUSTER SLOTS. `node` must have at least two items.
+std::string address_in_slot_map(const ReplyTree& node);
 
 /// True if the error says nothing about the command: the server can't run it now, or doesn't know whether it
 /// has.

@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "base/text/ascii.h"
+#include "base/tool_name.h"
 #include "resp/reply_reader.h"
 
 namespace torc {
@@ -177,6 +178,12 @@ Result<ReplyTree> CommandPipe::call(const Words& words) {
 Result<void> CommandPipe::log_in(const Login& login) {
     if (login.password.empty()) return {};
     const auto reply = call(login.command());
+    return reply ? Result<void>() : fail(reply.error());
+}
+
+Result<void> CommandPipe::introduce_tool() {
+    const auto reply =
+        ask({"HELLO", "2", "SETNAME", kToolClientName});  // unlike CLIENT, it needs no permission
     return reply ? Result<void>() : fail(reply.error());
 }
 

@@ -39,6 +39,9 @@ class CommandPipe {
 
     /// Does nothing if the password is empty. An error reply is ErrorKind::refused.
     Result<void> log_in(const Login& login);
+    /// Names the connection as the `torc` tool's, to which every port of a Torc node shows the whole cluster.
+    /// Call it after log_in(). It ignores an error reply.
+    Result<void> introduce_tool();
     /// Does nothing if the database is known to be selected. An error reply is ErrorKind::refused.
     Result<void> select(int64_t db);
     /// Returns the parsed reply. An error reply is ErrorKind::refused, with its text as the message.
@@ -100,6 +103,11 @@ class CommandPipe {
 /// Returns the text of an encoded error reply, without its mark and its line end.
 inline std::string_view error_text_of(std::string_view reply) {
     return reply.substr(1, reply.size() - 3);
+}
+
+/// True if the text of INFO is that of a cluster node, even on a port that poses as a standalone Redis.
+inline bool is_cluster_info(std::string_view info) {
+    return info.contains("cluster_enabled:1") || info.contains("\ncluster_id:");
 }
 
 /// Returns an integer field from the text of INFO, or 0 if the field is missing.

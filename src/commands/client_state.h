@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "cluster/wire/shard_set.h"
 #include "commands/channels.h"
 #include "commands/tracking.h"
 
@@ -130,6 +131,9 @@ struct ClientState {
     bool in_multi = false;
     bool multi_failed = false;  // EXEC answers -EXECABORT
     Block block;
+    /// The shards that CLUSTER NODES has last listed as this node's share; null if it has listed no share.
+    /// `redis-cli --cluster backup` sends SYNC next, and expects a file with their keys.
+    std::unique_ptr<const ShardSet> listed_shards;
     Lsn last_write_lsn = 0;  // for WAITAOF
     /// What WATCH left: owned by keyspace/watch.h.
     std::shared_ptr<struct WatchState> watch;

@@ -51,6 +51,7 @@ struct ClusterNode {
     uint64_t ring_epoch = 0;        // that it has, as last heard
     unsigned unsettled_shards = 0;  // that it doesn't coordinate alone yet
     std::optional<int64_t> clock_offset_ms;
+    uint16_t cluster_client_port = 0;  // 0: cluster clients use the port of `client`
     uint16_t sentinel_port = 0;  // 0: it has none, or hasn't said so
     bool is_relayed = false;     // this node reaches it only through another member
     /// It has not answered for 2 s on any route, whether or not gossip has declared it down.

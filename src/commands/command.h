@@ -179,6 +179,8 @@ enum class GatherKind : uint8_t {
     sum,       // integers (DEL, EXISTS, DBSIZE ...)
     ok,        // all +OK (MSET, FLUSHALL)
     together,  // arrays of names, each name once (KEYS)
+    pages,     // cursors with their keys, up to the lowest cursor (SCAN)
+    key_counts,  // the first text, with the sum of the others as its keyspace section (INFO)
     any,       // one that isn't null, by chance (RANDOMKEY)
     least,     // integers, or arrays of as many: the least of each (WAIT)
 };

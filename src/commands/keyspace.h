@@ -146,7 +146,8 @@ class Keyspace {
     virtual void scan_slot(SlotId slot, size_t most, const Visit& visit) = 0;
     virtual std::optional<std::string_view> random_key() = 0;
     virtual bool unfinished() const = 0;
-    /// The command's walk may leave out keys that don't match the glob, so that their names take no memory.
+    /// KEYS calls this before its walk, and with an empty glob after it. The walk may leave out keys that don't
+    /// match, so that their names take no memory.
     virtual void narrow_walk(std::string_view /*pattern*/) {}
     /// Unloads all keys and merges them into tables. Returns nothing while unfinished().
     virtual std::optional<Result<void>> move_to_tables() { return Result<void>(); }

@@ -76,6 +76,10 @@ Result<ControlPlane::Settings> cluster_settings(const Config& config) {
     const uint16_t announced = port_of(config, "cluster-announce-port");
     settings.bus.port = announced_bus != 0 ? announced_bus : bus_port(config);
     settings.client.port = announced != 0 ? announced : client_port(config);
+    settings.cluster_client_port = port_of(config, "cluster-client-port");
+    if (const uint16_t outside = port_of(config, "cluster-announce-client-port");
+        outside != 0 && settings.cluster_client_port != 0)
+        settings.cluster_client_port = outside;
     settings.bind = config.text("bind");
     settings.sentinel_port = port_of(config, "sentinel-port");
     if (settings.sentinel_port != 0 && settings.coordinators == Coordinators::automatic)

@@ -122,6 +122,7 @@ void SnapshotMaker::add_nodes(ClusterPicture& picture, const Topology& topology,
     own.ring_epoch = ring.epoch();
     ClusterNode& self = picture.nodes.emplace_back(node_of(own, ~cluster_.taken_shards(), ring));
     self.link_up = true;
+    self.cluster_client_port = state_.settings.cluster_client_port;
     self.sentinel_port = state_.settings.sentinel_port;
     self.leaving |= is_draining;
     self.clock_offset_ms = 0;
@@ -133,7 +134,8 @@ void SnapshotMaker::add_nodes(ClusterPicture& picture, const Topology& topology,
         node.link_up = state_.links.has(node.id);
         node.is_relayed = routes.contains(node.id);
         node.is_unresponsive = is_unresponsive(*member, state_.links.version(node.id), relays_, at.monotonic_ms);
-        node.sentinel_port = state_.links.sentinel_port(node.id);
+        node.sentinel_port = state_.links.ports(node.id).sentinel;
+        node.cluster_client_port = state_.links.ports(node.id).cluster_clients;
         node.ping_sent_ms = wall(member->ping_sent_ms);
         node.last_heard_ms = wall(member->last_heard_ms);
         if (member->clock_known) node.clock_offset_ms = member->clock_offset_ms;

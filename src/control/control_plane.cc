@@ -5,6 +5,7 @@
 #include "base/io/log.h"
 #include "cluster/gossip/member_facts.h"
 #include "cluster/gossip/membership_message.h"
+#include "cluster/wire/scan_cursor.h"
 
 namespace torc {
 namespace {
@@ -62,7 +63,7 @@ ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, c
              .clock = clock,
              .membership = Membership(facts_of(settings, cluster.actor, clock.wall_ms()), {},
                                       settings.random_seed ^ 0x5eed0002),
-             .links = ControlLinks(cluster.counters, settings.sentinel_port),
+             .links = ControlLinks(cluster.counters, {settings.sentinel_port, settings.cluster_client_port}),
              .keeper = RingKeeper(disk, settings.directory, clock, cluster.self, settings.random_seed ^ 0x5eed0001,
                                   [this] { on_ring_adopted(); })},
       database_gate_(disk, settings.directory, cluster.self),
@@ -159,7 +160,9 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     const std::string_view body = payload.substr(1);
     // The announcement comes only once per link, so a node that is still loading must hear it too.
     if (what == ControlFrame::databases_enabled) database_gate_.on_announcement(from);
-    if (what == ControlFrame::sentinel_port) return state_.links.on_sentinel_port(from, body);
+    changed_ |= what == ControlFrame::cluster_client_port;  // the topology has it, for redirects
+    if (what == ControlFrame::sentinel_port || what == ControlFrame::cluster_client_port)
+        return state_.links.on_port(from, what, body);
     if (what == ControlFrame::clock) {
         clock_sync_.on_message(state_.ring(), from, body);
         return state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
@@ -225,6 +228,7 @@ void ControlPlane::on_tick() {
     refresh_facts();
     const int64_t ms = state_.now_ms();
     state_.links.keep(state_.membership);
+    cluster_.scans_within_slots.store(state_.links.all_speak(kBusVersionScanPositions, state_.ring(), cluster_.self));
     tend_databases();
     report_disk();
     joiner_.on_tick();
@@ -408,6 +412,7 @@ void ControlPlane::publish() {
         peer.liveness = member->liveness;
         peer.bus = member->facts.bus;
         peer.client = member->facts.client;
+        peer.cluster_client_port = state_.links.ports(peer.id).cluster_clients;
         peer.hostname = member->facts.hostname;
         peer.datacenter = member->facts.datacenter;
         peer.rack = member->facts.rack;

@@ -5,15 +5,34 @@
 #include <algorithm>
 #include <map>
 #include <span>
+#include <unordered_set>
 
 #include "base/time.h"
 #include "client/cluster_connection.h"
+#include "cluster/wire/scan_cursor.h"
+#include "cluster/wire/slots.h"
 #include "resp/reply_tree.h"
 
 namespace torc {
 namespace {
 
 constexpr size_t kDumpedAtOnce = 200;
+
+/// Drops the keys that a scan repeats, since Redis refuses a file that has a key twice. A cluster's SCAN
+/// repeats keys only while its cursor stays in their slot, so this holds the names of one slot and one page.
+class RepeatedKeyFilter {
+  public:
+    /// `next` is the slot of the cursor that came with the names.
+    void filter(std::vector<ReplyTree>& names, SlotId next) {
+        std::erase_if(names, [this](const ReplyTree& name) {
+            return !seen_[key_slot(name.text)].insert(name.text).second;
+        });
+        seen_.erase(seen_.begin(), seen_.lower_bound(next));
+    }
+
+  private:
+    std::map<SlotId, std::unordered_set<std::string>> seen_;
+};
 
 class ClusterExport {
   public:
@@ -88,9 +107,8 @@ Result<ClusterExport::Listers> ClusterExport::find_listers() {
     int64_t covered = 0;
     for (const ReplyTree& range : ranges->items) {
         if (range.items.size() < 3 || range.items[2].items.size() < 2) continue;
-        const auto& master = range.items[2].items;
         const int64_t slots = range.items[1].number() - range.items[0].number() + 1;
-        listers[master[0].text + ":" + master[1].text] += slots;
+        listers[address_in_slot_map(range.items[2])] += slots;
         covered += slots;
     }
     if (covered != kSlots) return fail(ErrorKind::refused, "some slots have no node that is up");
@@ -103,20 +121,27 @@ Result<ClusterExport::Listers> ClusterExport::find_listers() {
 }
 
 Result<void> ClusterExport::add_listed_by(const std::string& node, size_t listers) {
-    std::string cursor = "0";  // a slot
+    std::string cursor = "0";
+    RepeatedKeyFilter repeated;
     do {
-        const auto step = ask(node, {"SCAN", cursor, "COUNT", "1000"});
+        auto step = ask(node, {"SCAN", cursor, "COUNT", "1000"});
         if (!step) return fail(step.error());
         if (step->items.size() != 2)
             return fail(ErrorKind::refused, node + " sent an unexpected reply to SCAN");
+        const SlotId slot = ScanCursor::decode(static_cast<uint64_t>(step->items[0].number())).slot;
+        std::erase_if(step->items[1].items, [this](const ReplyTree& name) {
+            return !cluster_.shards[shard_of(key_slot(name.text))];
+        });
+        repeated.filter(step->items[1].items, slot);
         const std::span names(step->items[1].items);
         for (size_t at = 0; at < names.size(); at += kDumpedAtOnce)
             if (auto added = add_keys(node, names.subspan(at, std::min(kDumpedAtOnce, names.size() - at)));
                 !added)
                 return added;
-        progress_((listers_done_ + std::atof(cursor.c_str()) / kSlots) / static_cast<double>(listers));
-        if (!cluster_.is_wanted()) return fail(ErrorKind::refused, "the export was cancelled");
         cursor = step->items[0].text;
+        const double done = cursor == "0" ? 1 : static_cast<double>(slot) / kSlots;
+        progress_((listers_done_ + done) / static_cast<double>(listers));
+        if (!cluster_.is_wanted()) return fail(ErrorKind::refused, "the export was cancelled");
     } while (cursor != "0" && !out_.failed());
     ++listers_done_;
     return {};

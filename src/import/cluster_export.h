@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "client/server_socket.h"
+#include "cluster/wire/shard_set.h"
 #include "rdb/rdb_writer.h"
 
 namespace torc {
@@ -16,8 +17,9 @@ struct ExportedCluster {
     std::string first_node;  // HOST:PORT; it names the other nodes if they are needed
     /// Returns a connection that is logged in. Called once for each node.
     std::function<Result<ServerSocket>(const std::string& node)> connect;
-    bool lists_all_keys = false;  // the first node does, whatever cluster-keyspace-scope says
-    bool for_7_4 = false;         // see RdbWriter::begin()
+    bool lists_all_keys = false;    // the first node does, whatever cluster-keyspace-scope says
+    bool for_7_4 = false;           // see RdbWriter::begin()
+    ShardSet shards = ~ShardSet();  // whose keys are written
     /// May replace each value's DUMP payload.
     std::function<void(std::string& payload)> convert = [](std::string&) {};
     /// It is asked after each batch of keys, and each second while a node is silent. False ends the export

@@ -175,8 +175,7 @@ std::optional<LargeCollection> large_collection_in(std::string_view payload, std
 std::optional<LargeCollection> large_collection_for(CommandPipe& server, std::string_view key,
                                                     std::string_view payload) {
     // If the connection is lost, the next command reports that.
-    if (payload.size() < kMinLargePayload ||
-        !server.ask({"INFO", "cluster"}).value_or("").contains("cluster_enabled:1"))
+    if (payload.size() < kMinLargePayload || !is_cluster_info(server.ask({"INFO", "cluster"}).value_or("")))
         return std::nullopt;
     return large_collection_in(payload, key, [&](const auto& words) -> Result<void> {
         const std::string reply = server.ask(words).value_or("");

@@ -162,7 +162,7 @@ void KeyWalk::list(const Visit& visit) {
     check_earlier_reads();
     if (run_.walk.listing == nullptr) {
         run_.walk.listing = std::make_shared<KeyListing>(run_.store, physical_);
-        if (!run_.walk.listed_pattern.empty())
+        if (!run_.walk.listed_pattern.empty() && run_.walk.listed_pattern != "*")
             run_.walk.listing->names.filter = [pattern = std::string(run_.walk.listed_pattern),
                                                has_cells = run_.cells != nullptr](std::string_view name) {
                 return glob_matches(pattern, has_cells ? split_cell_name(name).key : name);

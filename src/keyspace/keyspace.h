@@ -90,7 +90,7 @@ struct RunningCommand {
         const ColdNames* cold_names = nullptr;  // read for this command
         /// Of KEYS: its names on disk must be read before the command can run, or have been read for it.
         std::shared_ptr<KeyListing> listing;
-        std::string_view listed_pattern;          // of KEYS; empty: all names
+        std::string_view listed_pattern;          // while KEYS runs
         std::shared_ptr<StepsAhead> steps;        // read for this command; may be null
         DiskTask task;                            // must be done before the command can run
         std::optional<Result<void>> task_result;  // of the task of its last run
@@ -98,7 +98,7 @@ struct RunningCommand {
         bool lock_missed = false;                 // a walker's shard was locked by another: locks.blocked_by()
         /// Inside EXEC nothing can be run again, so names on disk are read at once, under the locks.
         bool read_in_place = false;
-        /// A walk passes other nodes' shards by (cluster-keyspace-scope node).
+        /// A walk passes other nodes' shards by (cluster_state/own_share.h).
         bool own_shards_only = false;
 
         /// A cluster's flush calls count_flush_step() for each key that it reads or erases.

@@ -17,6 +17,7 @@
 #include "base/random/secure_random.h"
 #include "base/time.h"
 #include "base/version.h"
+#include "commands/cluster/port_view.h"
 #include "commands/node_view.h"
 #include "node/local/core/node_core.h"
 #include "node/node.h"
@@ -81,6 +82,20 @@ Listener::Options tls_listener_options(const Config& config) {
     return options;
 }
 
+Listener::Options cluster_client_options(const Config& config) {
+    Listener::Options options = listener_options(config);
+    options.may_be_none = true;
+    options.port = config.live.cluster_enabled.load() ? static_cast<int>(config.live.cluster_client_port.load()) : 0;
+    options.port_directive = "cluster-client-port";
+    options.unix_path.clear();
+    return options;
+}
+
+/// The port never lets plain connections into a node that otherwise takes only TLS.
+bool cluster_clients_use_tls(const Config& config) {
+    return config.text("tls-port") != "0" && (config.text("port") == "0" || config.text("tls-cluster") == "yes");
+}
+
 /// On the addresses that clients use too.
 Result<Listener::Options> bus_options(const Config& config) {
     Listener::Options options;
@@ -130,6 +145,13 @@ Result<void> Server::open() {
         keepalive);
     tls_listener_ = std::make_unique<Listener>(
         context_, [this](int fd, std::unique_ptr<ClientState> state) { greet(fd, std::move(state)); }, keepalive);
+    cluster_listener_ = std::make_unique<Listener>(
+        context_,
+        [this, uses_tls = cluster_clients_use_tls(config_)](int fd, std::unique_ptr<ClientState> state) {
+            state->port_view = PortView::cluster_node;
+            uses_tls ? greet(fd, std::move(state)) : accept(fd, std::move(state), nullptr);
+        },
+        keepalive);
     if (config_.text("sentinel-port") != "0")
         sentinel_loop_ = std::make_unique<SentinelLoop>(node_->view(), tls_contexts_, [this] { return places_left(); });
     if (node_->serves_clients()) {
@@ -147,13 +169,18 @@ Result<void> Server::open() {
 Result<void> Server::open_doors() {
     const Listener::Options options = listener_options(config_);
     const Listener::Options tls_options = tls_listener_options(config_);
+    const Listener::Options cluster_options = cluster_client_options(config_);
     if (auto opened = listener_->open(options); !opened) return opened;
     if (auto opened = tls_listener_->open(tls_options); !opened) return opened;
+    if (auto opened = cluster_listener_->open(cluster_options); !opened) return opened;
     if (auto opened = sentinel_loop_ ? sentinel_loop_->open(options) : Result<void>(); !opened) return opened;
     doors_open_ = true;
     if (options.port != 0) log_notice("Listening on port {} ({})", options.port, config_.text("bind"));
     if (tls_options.port != 0)
         log_notice("Listening for TLS on port {} ({})", tls_options.port, config_.text("bind"));
+    if (cluster_options.port != 0)
+        log_notice("Listening for cluster clients on port {}, {} TLS", cluster_options.port,
+                   cluster_clients_use_tls(config_) ? "with" : "without");
     if (!options.unix_path.empty()) log_notice("Listening on {}", options.unix_path);
     return {};
 }
@@ -179,6 +206,7 @@ void Server::await_doors() {
                                system_clock().monotonic_ns() - load_began_ns_ < kShortLoadNs;
     if (doors_open_ && !may_load_soon) {
         listener_->start();
+        cluster_listener_->start();
         if (sentinel_loop_) sentinel_loop_->start();
         return tls_listener_->start();
     }
@@ -396,6 +424,7 @@ void Server::greet(int fd, std::unique_ptr<ClientState> state) {
 }
 
 void Server::accept(int fd, std::unique_ptr<ClientState> state, std::unique_ptr<TlsChannel> tls) {
+    if (state->port_view != PortView::cluster_node) state->port_view = usual_port_view(config_.live);
     std::string refusal;
     bool welcome = node_->may_connect(state->local, refusal);
     // The node counts clients when a loop has taken them over; of a burst some are still on their way.
@@ -428,6 +457,7 @@ int Server::stop() {
     signals_.clear();
     listener_->close();
     tls_listener_->close();
+    cluster_listener_->close();
     tls_greeter_.reset();
     if (sentinel_loop_) sentinel_loop_->stop();
     if (node_->loading() && !load_failed_) {

@@ -100,7 +100,7 @@ class Server {
     std::unique_ptr<Background> background_;
     TlsContexts tls_contexts_;
     std::unique_ptr<TlsGreeter> tls_greeter_;  // from the first connection by TLS on
-    std::unique_ptr<Listener> listener_, tls_listener_;
+    std::unique_ptr<Listener> listener_, tls_listener_, cluster_listener_;
     std::unique_ptr<SentinelLoop> sentinel_loop_;  // null without sentinel-port
     std::unique_ptr<PidFile> pid_file_;
     int64_t load_began_ns_ = 0;

@@ -69,7 +69,11 @@ Result<CommandPipe> connect_as(const std::string& user, const ServerAddress& add
     // Without one PING tells whether one is needed. What else it may complain of is no matter of passwords.
     const auto reply = password == nullptr ? pipe.ask({"PING"}) : pipe.ask(Login{user, password}.command());
     if (!reply) return fail(ErrorKind::io, address.host_and_port + ": " + reply.error().message);
-    if (!reply->starts_with(password == nullptr ? "-NOAUTH" : "-")) return pipe;
+    if (!reply->starts_with(password == nullptr ? "-NOAUTH" : "-")) {
+        const auto named = pipe.introduce_tool();
+        if (!named) return fail(ErrorKind::io, address.host_and_port + ": " + named.error().message);
+        return pipe;
+    }
     // This reply quotes the command's arguments.
     if (reply->starts_with("-ERR unknown command"))
         return fail(ErrorKind::refused, address.host_and_port + ": the server has no AUTH command");

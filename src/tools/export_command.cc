@@ -179,7 +179,7 @@ Result<bool> is_torc_cluster(const Source& server) {
     if (!node) return fail(node.error());
     const auto info = node->ask({"INFO", "cluster", "torc"});
     if (!info) return fail(info.error());
-    return info->contains("cluster_enabled:1") && info->contains("# Torc");
+    return is_cluster_info(*info) && info->contains("# Torc");
 }
 
 Result<void> fetch_from_server(const ExportOptions& options, RdbDraft& draft) {

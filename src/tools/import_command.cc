@@ -240,13 +240,14 @@ Result<int> import_server(const ImportOptions& options) {
     if (!to) return fail(to.error());
     if (!from) return fail(from.error());
     stop_at_signals();
-    const LiveImport::Options live{
+    LiveImport::Options live{
         .from = access_to(*from, {options.from_user, password_in("TORC_FROM_AUTH")}, kSourceTimeout),
         .to = access_to(*to, {options.user, password_in("REDISCLI_AUTH")}, ServerSocket::kNoTimeout),
         .notes = kPositionFile,
         .snapshot = "torc-import.rdb",
         .noted_from = options.from,
         .noted_to = options.to};
+    live.to.is_tool = true;
     Terminal terminal;
     const bool may_have_keys = options.replaces || posix_disk().exists(kPositionFile);
     const Result<void> checked = may_have_keys ? Result<void>() : check_empty(live.to, terminal);

@@ -135,6 +135,7 @@ Result<void> RestoreCommand::check_destination() {
     const auto address = source_.server().address(to_);
     if (!address) return fail(address.error());
     target_ = access_to(*address, source_.login(), kTargetTimeout);
+    target_.is_tool = true;
     target_.retry.timeout = kTargetRetryTimeout;
     return check_target(target_);
 }

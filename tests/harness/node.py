@@ -167,6 +167,8 @@ class Node:
         return self.info("everything").get(name)
 
     def id(self):
+        if "--cluster-client-port" in self.options:  # the usual port refuses CLUSTER
+            return self.info("cluster")["node_id"]
         return self.call("CLUSTER", "MYID").decode()
 
     def ring(self):

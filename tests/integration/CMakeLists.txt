@@ -92,6 +92,9 @@ torc_test(NAME process.cluster_shared LABELS process TIMEOUT 300 COMMAND ${pytho
 torc_test(FULL NAME process.cluster_histories LABELS process TIMEOUT 600 COMMAND ${python} ${here}/cluster/histories_test.py ${server})
 torc_test(FULL NAME process.hash_tags LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/hash_tags_test.py ${server})
 torc_test(NAME process.cluster_memory LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/cluster_memory_test.py ${server})
+set(two_ports_test ${python} ${here}/clients/two_ports_test.py ${server} ${tool})
+torc_test(NAME process.two_ports LABELS process TIMEOUT 240 COMMAND ${two_ports_test} -k sharded -k tls)
+torc_test(FULL NAME process.two_ports_all LABELS process TIMEOUT 400 COMMAND ${two_ports_test})
 torc_test(NAME process.tls_cluster LABELS process TIMEOUT 240 COMMAND ${python} ${here}/cluster/tls_cluster_test.py ${server})
 
 # ---- failures: clusters whose nodes and networks fail

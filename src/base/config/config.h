@@ -22,6 +22,8 @@ namespace torc {
 enum class AppendFsync : int { always, everysec, no };
 /// What SCAN, KEYS, DBSIZE and RANDOMKEY speak of: all keys on each node, or each node's part.
 enum class KeyspaceScope : int { cluster, node };
+/// How the slot map and redirects name a node.
+enum class EndpointType : int { ip, hostname, unknown };
 
 struct OutputLimit {
     std::atomic<int64_t> hard_bytes{0}, soft_bytes{0}, soft_seconds{0};
@@ -59,6 +61,7 @@ struct LiveSettings {
     Live<int> sibling_policy{1};                          // SiblingPolicy, likewise
     Live<bool> sloppy_quorum{true}, cluster_redirect{false};
     Live<int64_t> cluster_client_port{0};  // fixed after load; 0: none
+    Live<int> endpoint_type{static_cast<int>(EndpointType::ip)};
     Live<int> keyspace_scope{static_cast<int>(KeyspaceScope::cluster)};
     Live<int64_t> max_siblings{100}, cluster_request_timeout_ms{2000}, tombstone_horizon_seconds{3600};
     Live<int64_t> hint_limit_bytes{1LL << 30}, transfer_bytes_per_second{64LL << 20},
@@ -72,6 +75,7 @@ struct LiveSettings {
 
     /// Under the automatic limit no key is evicted, whatever the policy.
     bool has_automatic_limit() const { return configured_maxmemory_bytes.load() == 0 && maxmemory_bytes.load() != 0; }
+    EndpointType preferred_endpoint() const { return static_cast<EndpointType>(endpoint_type.load()); }
     bool scope_is_node() const {
         return keyspace_scope.load(std::memory_order_relaxed) == static_cast<int>(KeyspaceScope::node);
     }

@@ -21,6 +21,8 @@ std::vector<std::string> config_remarks(const Config& config) {
                   "sloppy-quorum "
                   "decide how many copies a write needs"
                 : "min-replicas-to-write is NOT enforced until the first replica has connected");
+    if (config.live.cluster_client_port.load() != 0 && !config.live.cluster_enabled.load())
+        remarks.emplace_back("cluster-client-port has no effect without cluster-enabled yes");
     if (config.text("notify-keyspace-events").contains('a'))
         remarks.emplace_back(
             "Keyspace events of the class a are never published: Torc has no array commands");

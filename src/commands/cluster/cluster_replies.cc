@@ -10,6 +10,7 @@
 #include "commands/call.h"
 #include "commands/cluster/cluster_info.h"
 #include "commands/cluster/cluster_map.h"
+#include "commands/cluster/port_view.h"
 #include "commands/cluster/quorum_reach.h"
 #include "commands/cluster_view.h"
 #include "commands/node_view.h"
@@ -19,24 +20,32 @@
 namespace torc {
 namespace {
 
-/// [ip, port, id, metadata]: one node of a range in CLUSTER SLOTS.
-void reply_slot_node(ReplyWriter& reply, const ClusterNode& node) {
-    reply.array(4);
-    reply.bulk(node.client.host);
-    reply.integer(node.client.port);
-    reply.bulk(node_name(node.id));
-    reply.map(node.hostname.empty() ? 0 : 1);
-    if (node.hostname.empty()) return;
-    reply.bulk("hostname");
-    reply.bulk(node.hostname);
+uint16_t mapped_port(const ClusterNode& node) {
+    return node.cluster_client_port != 0 ? node.cluster_client_port : node.client.port;
 }
 
-void reply_shard_node(ReplyWriter& reply, const ClusterNode& node, bool is_master) {
+/// [host, port, id, its other names]: one node of a range in CLUSTER SLOTS.
+void reply_slot_node(ReplyWriter& reply, const ClusterNode& node, EndpointType type) {
+    reply.array(4);
+    if (type == EndpointType::unknown)
+        reply.null();
+    else
+        reply.bulk(preferred_host(type, node.client.host, node.hostname));
+    reply.integer(mapped_port(node));
+    reply.bulk(node_name(node.id));
+    const bool adds_ip = type != EndpointType::ip;
+    const bool adds_hostname = type != EndpointType::hostname && !node.hostname.empty();
+    reply.map((adds_ip ? 1 : 0) + (adds_hostname ? 1 : 0));
+    if (adds_ip) reply_field(reply, "ip", node.client.host);
+    if (adds_hostname) reply_field(reply, "hostname", node.hostname);
+}
+
+void reply_shard_node(ReplyWriter& reply, const ClusterNode& node, EndpointType type, bool is_master) {
     reply.map(node.hostname.empty() ? 7 : 8);
     reply_field(reply, "id", node_name(node.id));
-    reply_field(reply, "port", node.client.port);
+    reply_field(reply, "port", mapped_port(node));
     reply_field(reply, "ip", node.client.host);
-    reply_field(reply, "endpoint", node.client.host);
+    reply_field(reply, "endpoint", preferred_host(type, node.client.host, node.hostname));
     if (!node.hostname.empty()) reply_field(reply, "hostname", node.hostname);
     reply_field(reply, "role", is_master ? "master" : "replica");
     reply_field(reply, "replication-offset", 0);
@@ -53,7 +62,7 @@ const ClusterNode* only_master(const ClusterMap& map) {
 std::string node_line(const ClusterMap& map, const ClusterNode& node, const ClusterNode* master = nullptr) {
     const bool is_self = node.id == map.picture().self;
     std::string line =
-        fmt::format("{} {}:{}@{}", node_name(node.id), node.client.host, node.client.port, node.bus.port);
+        fmt::format("{} {}:{}@{}", node_name(node.id), node.client.host, mapped_port(node), node.bus.port);
     if (!node.hostname.empty()) line += "," + node.hostname;
     line += is_self ? " myself," : " ";
     line += master == nullptr ? "master" : "slave";
@@ -94,10 +103,17 @@ std::string lines_of_replicas(const ClusterMap& map) {
         for (const ClusterNode* node : map.replicas_of(master->id)) {
             if (is_gone(*node)) continue;  // it would send reads there
             text += fmt::format("{} {}:{}@{} slave {} 0 {} {} connected\n", name_as_replica(*node, *master),
-                                node->client.host, node->client.port, node->bus.port, node_name(master->id),
+                                node->client.host, mapped_port(*node), node->bus.port, node_name(master->id),
                                 node->last_heard_ms, node->ring_epoch);
         }
     return text;
+}
+
+ShardSet own_mapped_shards(const ClusterMap& map) {
+    ShardSet shards;
+    for (const SlotRange& slots : map.slots_of(map.picture().self))
+        for (unsigned shard = shard_of(slots.first); shard <= shard_of(slots.last); ++shard) shards.set(shard);
+    return shards;
 }
 
 }  // namespace
@@ -114,8 +130,9 @@ void cluster_info(Call& call, ClusterView& view) {
 void cluster_slots(Call& call, ClusterView& view) {
     const ClusterPicture picture = view.picture();
     const ClusterMap map(picture);
-    const std::vector<ShownRange> ranges =
-        call.node.config().live.scope_is_node() ? map.masters_first() : map.ranges();
+    const LiveSettings& live = call.node.config().live;
+    const EndpointType type = live.preferred_endpoint();
+    const std::vector<ShownRange> ranges = expects_own_share(call.client, live) ? map.masters_first() : map.ranges();
     const bool masters_alone = takes_one_role_per_node(call.client);
     call.reply.array(ranges.size());
     for (const ShownRange& range : ranges) {
@@ -123,10 +140,10 @@ void cluster_slots(Call& call, ClusterView& view) {
         size_t count = 3;
         call.reply.integer(range.slots.first);
         call.reply.integer(range.slots.last);
-        reply_slot_node(call.reply, *range.master);
+        reply_slot_node(call.reply, *range.master, type);
         for (const ClusterNode* replica : range.replicas) {
             if (masters_alone || is_gone(*replica)) continue;  // clients would send reads to it
-            reply_slot_node(call.reply, *replica);
+            reply_slot_node(call.reply, *replica, type);
             ++count;
         }
         call.reply.end_deferred_array(mark, count);
@@ -136,6 +153,7 @@ void cluster_slots(Call& call, ClusterView& view) {
 void cluster_shards(Call& call, ClusterView& view) {
     const ClusterPicture picture = view.picture();
     const std::vector<ShownShard> shards = ClusterMap(picture).shards();
+    const EndpointType type = call.node.config().live.preferred_endpoint();
     call.reply.array(shards.size());
     for (const ShownShard& shard : shards) {
         call.reply.map(2);
@@ -147,8 +165,8 @@ void cluster_shards(Call& call, ClusterView& view) {
         }
         call.reply.bulk("nodes");
         call.reply.array(1 + shard.replicas.size());
-        reply_shard_node(call.reply, *shard.master, true);
-        for (const ClusterNode* replica : shard.replicas) reply_shard_node(call.reply, *replica, false);
+        reply_shard_node(call.reply, *shard.master, type, true);
+        for (const ClusterNode* replica : shard.replicas) reply_shard_node(call.reply, *replica, type, false);
     }
 }
 
@@ -163,6 +181,10 @@ void cluster_nodes(Call& call, ClusterView& view) {
         text += node_line(map, *node, is_replica ? master : nullptr) + "\n";
     }
     if (master == nullptr && takes_replicas_from_lines(call.client)) text += lines_of_replicas(map);
+    // The only primary and its replicas serve SYNC as they do for any Redis replica.
+    const ClusterNode* const self = picture.node(picture.self);
+    const bool has_all_keys = picture.decides_as_one && self != nullptr && self->in_ring && !self->spare;
+    call.client.listed_shards = has_all_keys ? nullptr : std::make_unique<ShardSet>(own_mapped_shards(map));
     call.reply.verbatim("txt", text);
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <string>
 #include <vector>
 
@@ -31,9 +32,10 @@ std::vector<Tag> find_tags() {
     return tags;
 }
 
-std::string cursor_at(SlotId slot) {
+std::string cursor_at(uint64_t cursor) {
     static const std::vector<Tag> tags = find_tags();
-    return fmt::format("0-{{{}}}-0", std::string_view(tags[slot].data(), tags[slot].size()));
+    const Tag& tag = tags[cursor % kSlots];
+    return fmt::format("0-{{{}}}-{}", std::string_view(tag.data(), tag.size()), cursor / kSlots);
 }
 
 /// The slot of all keys that can match, if they have only one.
@@ -54,38 +56,38 @@ bool is_type_name(std::string_view word) {
 }  // namespace cluster_scan_cc
 }  // namespace
 
-std::optional<SlotId> slot_of_tagged_cursor(std::string_view cursor) {
+std::optional<ScanCursor> parse_tagged_cursor(std::string_view cursor) {
     const size_t open = cursor.find("-{"), close = cursor.find("}-", open);
     if (close == std::string_view::npos) return std::nullopt;
     const std::string_view position = cursor.substr(close + 2);
     if (position.empty() || position.find_first_not_of("0123456789") != std::string_view::npos)
         return std::nullopt;
-    return crc16(cursor.substr(open + 2, close - open - 2)) % kSlots;
+    uint64_t rest = 0;
+    std::from_chars(position.data(), position.data() + position.size(), rest);
+    return ScanCursor::decode(rest * kSlots + crc16(cursor.substr(open + 2, close - open - 2)) % kSlots);
 }
 
 void cluster_scan(Call& call, ClusterView& /*view*/) {
     using cluster_scan_cc::cursor_at;
-    const auto options = scan_options(call, 2, ScanOf::cluster_keys);
+    auto options = scan_options(call, 2, ScanOf::cluster_keys);
     if (!options) return;
     if (options->by_type && !cluster_scan_cc::is_type_name(options->type))
         return call.reply.error(fmt::format("ERR unknown type name '{}'", options->type));
-    const auto at = slot_of_tagged_cursor(call.args[1]);
+    const auto at = parse_tagged_cursor(call.args[1]);
     if (!at && call.args[1] != "0") return call.reply.error("ERR Invalid cursor");
-    if (at && options->slot && at != options->slot)
+    if (at && options->slot && at->slot != options->slot)
         return call.reply.error("ERR Cursor slot mismatch with SLOT argument");
 
-    ScannedKeys found(call, *options);
     const auto matching = cluster_scan_cc::slot_of_pattern(options->pattern);
     const auto only = options->slot ? options->slot : matching;
+    options->slot = only;
+    ScannedKeys found(call, *options);
     if (matching && matching != only) return found.reply("0");
     // The call wasn't routed to the slot that comes next, so this node may not have its keys.
-    if (!at || (only && *at < *only)) return found.reply(cursor_at(only.value_or(0)));
-    if (only) {
-        if (*at == *only) found.scan_slot(*only);
-        return found.reply("0");
-    }
-    const uint64_t next = found.scan_from(*at);
-    found.reply(next == 0 ? "0" : cursor_at(static_cast<SlotId>(next)));
+    if (!at || (only && at->slot < *only)) return found.reply(cursor_at(only.value_or(0)));
+    if (only && at->slot != *only) return found.reply("0");
+    const uint64_t next = found.scan_from(at->encode());
+    found.reply(next == 0 ? "0" : cursor_at(next));
 }
 
 }  // namespace torc

@@ -1,14 +1,14 @@
 // CLUSTERSCAN: SCAN with a cursor that names its slot by a hash tag, so that a cluster client sends each call
 // to the right node as it would a key.
 //
-// A cursor is "0", or fingerprint-{tag}-position. Torc returns whole slots, so it needs neither a position
-// within the slot nor a fingerprint of the table that the position is valid for, and writes 0 for both.
+// A cursor is "0", or fingerprint-{tag}-position. Torc's position is the rest of a ScanCursor, which names
+// the replica that it is valid for, so the fingerprint is always 0.
 #pragma once
 
 #include <optional>
 #include <string_view>
 
-#include "base/types.h"
+#include "cluster/wire/scan_cursor.h"
 #include "commands/command.h"
 
 namespace torc {
@@ -25,6 +25,6 @@ constexpr bool has_tagged_cursor(const CommandSpec& spec) {
 }
 
 /// Nothing for "0" and for a malformed cursor.
-std::optional<SlotId> slot_of_tagged_cursor(std::string_view cursor);
+std::optional<ScanCursor> parse_tagged_cursor(std::string_view cursor);
 
 }  // namespace torc

@@ -9,6 +9,7 @@
 #include "commands/acl/login.h"
 #include "commands/acl/user_table.h"
 #include "commands/call.h"
+#include "commands/cluster/clustered.h"
 #include "commands/cluster/shown_role.h"
 #include "commands/connection/client_info.h"
 #include "commands/connection/client_name.h"
@@ -105,7 +106,7 @@ void hello(Call& call) {
     reply.bulk("id");
     reply.integer(static_cast<int64_t>(call.client.id));
     reply.bulk("mode");
-    reply.bulk(call.node.cluster() != nullptr ? "cluster" : "standalone");
+    reply.bulk(reports_cluster_mode(call) ? "cluster" : "standalone");
     reply.bulk("role");
     reply.bulk(shown_primary(call.node) ? "replica" : "master");
     reply.bulk("modules");

@@ -23,7 +23,7 @@ void scan(Call& call) {
 void keys(Call& call) {
     const std::string_view pattern = call.args[1];
     const bool all = pattern == "*";
-    if (!all) call.keys.narrow_walk(pattern);
+    call.keys.narrow_walk(pattern);
     const size_t mark = call.reply.begin_deferred();
     size_t count = 0;
     uint64_t cursor = 0;
@@ -34,6 +34,7 @@ void keys(Call& call) {
             call.reply.bulk(key);
         });
     } while (cursor != 0);
+    call.keys.narrow_walk({});
     call.reply.end_deferred_array(mark, count);
 }
 
@@ -52,7 +53,7 @@ constexpr CommandSpec kCommands[] = {
                Spread::to_nodes, GatherKind::together),
     on_cluster({"randomkey", 1, kReadonly | kLocksRandom, kReadSlow, {}, randomkey},
                Spread::to_nodes, GatherKind::any),
-    on_cluster({"scan", -2, kReadonly | kLocksScan, kReadSlow, {}, scan}, Spread::by_cursor),
+    on_cluster({"scan", -2, kReadonly | kLocksScan, kReadSlow, {}, scan}, Spread::by_cursor, GatherKind::pages),
 };
 
 }  // namespace scan_cc

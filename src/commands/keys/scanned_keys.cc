@@ -2,11 +2,14 @@
 
 #include <algorithm>
 
+#include "cluster/wire/scan_cursor.h"
+#include "cluster/wire/slots.h"
 #include "commands/keys/type_name.h"
 
 namespace torc {
 
 void ScannedKeys::visit(std::string_view key, ValueType type) {
+    if (options_.slot && key_slot(key) != options_.slot) return;
     ++visited_;
     if (!options_.matches(key) || (options_.by_type && !word_is(type_name(type), options_.type))) return;
     ++admitted_;
@@ -23,16 +26,13 @@ uint64_t ScannedKeys::scan_from(uint64_t cursor) {
     do {
         before = cursor;
         cursor = call_.keys.scan(before, [this](std::string_view key, ValueType type) { visit(key, type); });
+        if (options_.slot && ScanCursor::decode(cursor).slot != options_.slot) return 0;
         // Keys on disk aren't counted until their names are read, so the walk would request far too many of
         // them.
         if (call_.keys.unfinished())
             steps_left = std::min(steps_left, std::max(kStepsAhead, wanted / kKeysPerStep));
     } while (cursor != 0 && cursor != before && visited_ < wanted && --steps_left != 0);
     return cursor;
-}
-
-void ScannedKeys::scan_slot(SlotId slot) {
-    call_.keys.scan_slot(slot, SIZE_MAX, [this](std::string_view key, ValueType type) { visit(key, type); });
 }
 
 void ScannedKeys::reply(std::string_view cursor) {

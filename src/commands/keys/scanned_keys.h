@@ -18,8 +18,8 @@ class ScannedKeys {
     ScannedKeys(Call& call, const ScanOptions& options) : call_(call), options_(options) {}
 
     /// Walks until it has met about COUNT keys. Returns the next cursor, as Keyspace::scan() does.
+    /// With ScanOptions::slot, which needs a cluster, the walk ends with that slot.
     uint64_t scan_from(uint64_t cursor);
-    void scan_slot(SlotId slot);
     /// Writes nothing if the walk is Keyspace::unfinished(), because the command then runs again.
     void reply(std::string_view cursor);
 

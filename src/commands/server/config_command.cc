@@ -8,6 +8,7 @@
 #include "commands/acl/user_table.h"
 #include "commands/backup_access.h"
 #include "commands/call.h"
+#include "commands/cluster/port_view.h"
 #include "commands/diagnostics.h"
 #include "commands/errors.h"
 #include "commands/families.h"
@@ -23,7 +24,8 @@ void get(Call& call) {
     call.reply.map(found.size());
     for (const auto& [name, value] : found) {
         call.reply.bulk(name);
-        call.reply.bulk(value);
+        const bool hides_cluster = name == "cluster-enabled" && view_of_client(call.client) == PortView::standalone;
+        call.reply.bulk(hides_cluster ? std::string_view("no") : value);
     }
 }
 

@@ -12,6 +12,7 @@
 #include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/cluster/cluster_info.h"
+#include "commands/cluster/clustered.h"
 #include "commands/cluster/shown_role.h"
 #include "commands/cluster_view.h"
 #include "commands/diagnostics.h"
@@ -20,6 +21,7 @@
 #include "commands/following.h"
 #include "commands/server/built_in_modules.h"
 #include "commands/server/info_doctor.h"
+#include "commands/server/info_keyspace.h"
 #include "commands/server/info_text.h"
 #include "commands/usage_view.h"
 #include "commands/node_view.h"
@@ -33,6 +35,7 @@ struct InfoSource {
     NodeView& node;
     const NodeFacts facts;
     const int64_t now_ms;
+    const Call& call;
 };
 
 double ratio(uint64_t part, uint64_t whole) {
@@ -47,7 +50,7 @@ void server(const InfoSource& from, InfoText& out) {
     out.field("redis_git_dirty", kTorcIsDirty ? 1 : 0);
     out.field("redis_build_id", "0");
     out.field("torc_version", kTorcVersion);
-    out.field("redis_mode", from.node.cluster() != nullptr ? "cluster" : "standalone");
+    out.field("redis_mode", reports_cluster_mode(from.call) ? "cluster" : "standalone");
     out.field("os", server.os);
     out.field("arch_bits", sizeof(void*) * 8);
     out.field("monotonic_clock", "POSIX clock_gettime");
@@ -57,7 +60,8 @@ void server(const InfoSource& from, InfoText& out) {
     out.field("process_id", server.process_id);
     out.field("process_supervised", "no");
     out.field("run_id", server.run_id);
-    out.field("tcp_port", server.port);
+    const bool is_cluster_port = from.call.client.port_view == PortView::cluster_node;
+    out.field("tcp_port", is_cluster_port ? from.node.config().live.cluster_client_port.load() : server.port);
     out.field("server_time_usec", from.node.clock().wall_us());
     const int64_t up_seconds = (from.now_ms - server.started_ms) / 1000;
     out.field("uptime_in_seconds", up_seconds);
@@ -83,7 +87,7 @@ void clients(const InfoSource& from, InfoText& out) {
     out.section("Clients");
     out.field("connected_clients", clients.connected);
     out.field("cluster_connections",
-              from.node.cluster() == nullptr ? 0 : from.node.cluster()->links().size());
+              reports_cluster_mode(from.call) ? from.node.cluster()->links().size() : 0);
     out.field("maxclients", from.node.config().live.maxclients.load());
     out.field("client_recent_max_input_buffer", clients.max_input_buffer);
     out.field("client_recent_max_output_buffer", clients.max_output_buffer);
@@ -452,7 +456,7 @@ void latencystats(const InfoSource& from, InfoText& out) {
 void cluster(const InfoSource& from, InfoText& out) {
     ClusterView* const view = from.node.cluster();
     out.section("Cluster");
-    out.field("cluster_enabled", view != nullptr);
+    out.field("cluster_enabled", reports_cluster_mode(from.call));
     if (view != nullptr) write_cluster_figures(view->picture(), view->figures(), from.now_ms, out);
 }
 
@@ -479,7 +483,15 @@ void groups(const InfoSource& from, InfoText& out) {
 
 void keyspace(const InfoSource& from, InfoText& out) {
     out.section("Keyspace");
-    for (const DatabaseFacts& database : from.node.databases()) {
+    const Call& call = from.call;
+    const bool shows_share =
+        from.node.cluster() != nullptr &&
+        (view_of_client(call.client) == PortView::cluster_node || call.args.back() == kInfoOfShare);
+    for (DatabaseFacts database : from.node.databases()) {
+        if (shows_share && database.db < call.keys.databases()) {
+            database.keys = call.keys.in_db(database.db).size();
+            database.expires = call.keys.in_db(database.db).expires();
+        }
         if (database.keys == 0) continue;
         out.field(fmt::format("db{}", database.db), "keys={},expires={},avg_ttl={}", database.keys,
                   database.expires, database.average_ttl_ms);
@@ -515,6 +527,9 @@ constexpr Section kSections[] = {
     {"keyspace", true, true, keyspace},
 };
 
+constexpr const Section& kKeyspaceSection = kSections[std::size(kSections) - 1];
+static_assert(kKeyspaceSection.name == "keyspace", "combine_key_counts() replaces the last section");
+
 bool is_wanted(const Section& section, Args names) {
     if (names.empty()) return section.by_default;
     return std::ranges::any_of(names, [&section](std::string_view name) {
@@ -525,7 +540,7 @@ bool is_wanted(const Section& section, Args names) {
 }
 
 void info(Call& call) {
-    const InfoSource from{call.node, call.node.facts(), call.now_ms};
+    const InfoSource from{call.node, call.node.facts(), call.now_ms, call};
     InfoText out;
     for (const Section& section : kSections)
         if (is_wanted(section, call.args.subspan(1))) section.write(from, out);
@@ -533,11 +548,16 @@ void info(Call& call) {
 }
 
 constexpr CommandSpec kCommands[] = {
-    {"info", -1, kLoading | kStale | kRunsOnNamedNode, kCatSlow | kCatDangerous, {}, info},
+    on_cluster({"info", -1, kLoading | kStale | kRunsOnNamedNode, kCatSlow | kCatDangerous, {}, info}, Spread::none,
+               GatherKind::key_counts),
 };
 
 }  // namespace info_cc
 }  // namespace
+
+bool info_shows_keyspace(Args names) {
+    return info_cc::is_wanted(info_cc::kKeyspaceSection, names);
+}
 
 std::span<const CommandSpec> info_commands() {
     return info_cc::kCommands;

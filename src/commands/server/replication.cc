@@ -72,8 +72,11 @@ void follow(Call& call, std::string_view stream, int64_t offset) {
     if (all == nullptr) return call.reply.error(kNoReplicas);
     const Followers::Introduction itself = all->introduction(call.client);
     BackupAccess* const access = call.node.backup_access();
-    // `redis-cli --rdb` gets a file that is read from all nodes, so it works on a sharded ring too.
-    const bool wants_file = itself.only_data && !itself.only_functions && stream.empty();
+    // `redis-cli --rdb` and `--cluster backup` get a file that is read from all nodes, so they work on a
+    // sharded ring too. The former asks for all keys.
+    if (itself.only_data) call.client.listed_shards = nullptr;
+    const bool wants_file = (itself.only_data || call.client.listed_shards != nullptr) &&
+                            !itself.only_functions && stream.empty();
     if (call.node.cluster() == nullptr || !wants_file || access == nullptr)
         return all->follow(call, stream, offset);
     if (const auto begun = access->begin_cluster_rdb(call.client); !begun)

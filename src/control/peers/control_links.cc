@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
 #include <sstream>
 #include <utility>
 
@@ -9,6 +10,16 @@
 
 namespace torc {
 namespace {
+
+constexpr uint16_t kClusterClientPortSince = 10;  // bus version
+
+void announce_port(BusLink& link, ControlFrame kind, uint16_t port) {
+    if (port == 0) return;
+    WireWriter frame;
+    frame.u8(static_cast<uint8_t>(kind));
+    frame.u16(port);
+    link.send(frame.bytes());
+}
 
 /// An IP address in the form that sockets report; empty for a wildcard or a name.
 std::string specific_address(const std::string& text) {
@@ -44,11 +55,10 @@ void ControlLinks::on_link_up(BusLink& link, int64_t wall_ms) {
     if (peer.any() == nullptr) ports_.erase(link.peer());  // it may have restarted without the port
     (link.dialled() ? peer.dialled : peer.accepted) = &link;
     (link.dialled() ? peer.dialled_ms : peer.accepted_ms) = wall_ms;
-    if (sentinel_port_ == 0) return;
-    WireWriter frame;
-    frame.u8(static_cast<uint8_t>(ControlFrame::sentinel_port));
-    frame.u16(sentinel_port_);
-    link.send(frame.bytes());
+    last_versions_[link.peer()] = link.version();
+    announce_port(link, ControlFrame::sentinel_port, own_ports_.sentinel);
+    if (link.version() >= kClusterClientPortSince)
+        announce_port(link, ControlFrame::cluster_client_port, own_ports_.cluster_clients);
 }
 
 bool ControlLinks::on_link_down(BusLink& link) {
@@ -61,10 +71,20 @@ bool ControlLinks::on_link_down(BusLink& link) {
     return true;
 }
 
-void ControlLinks::on_sentinel_port(NodeId from, std::string_view payload) {
+void ControlLinks::on_port(NodeId from, ControlFrame kind, std::string_view payload) {
     WireReader reader(payload);
     const uint16_t port = reader.u16();
-    if (reader.finished()) ports_[from] = port;
+    if (!reader.finished()) return;
+    (kind == ControlFrame::sentinel_port ? ports_[from].sentinel : ports_[from].cluster_clients) = port;
+}
+
+bool ControlLinks::all_speak(uint16_t version, const RingState& ring, NodeId self) const {
+    const auto speaks = [&](NodeId node) {
+        const auto last = last_versions_.find(node);
+        return node == self || (last != last_versions_.end() && last->second >= version);
+    };
+    return std::ranges::all_of(ring.members, speaks, &RingMember::id) &&
+           std::ranges::all_of(links_, [&](const auto& linked) { return speaks(linked.first); });
 }
 
 void ControlLinks::send(NodeId to, ControlFrame kind, std::string_view payload) {

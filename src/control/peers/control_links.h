@@ -33,6 +33,7 @@ enum class ControlFrame : uint8_t {
     member_key = 32,
     handoffs = 33,
     script_kill = 40,
+    cluster_client_port = 45,
 };
 
 class ControlLinks {
@@ -44,9 +45,13 @@ class ControlLinks {
         BusLink* any() const { return dialled != nullptr ? dialled : accepted; }
     };
 
-    /// Each new link begins with `sentinel_port`, unless that is 0.
-    ControlLinks(ClusterCounters& counters, uint16_t sentinel_port)
-        : counters_(counters), sentinel_port_(sentinel_port) {}
+    /// The ports that gossip doesn't carry. 0: the node has none, or hasn't named it.
+    struct Ports {
+        uint16_t sentinel = 0, cluster_clients = 0;
+    };
+
+    /// Each new link begins with those of this node's ports that aren't 0.
+    ControlLinks(ClusterCounters& counters, Ports own_ports) : counters_(counters), own_ports_(own_ports) {}
 
     void start(BusDialer& dialer) { dialer_ = &dialer; }
     BusDialer& dialer() const { return *dialer_; }
@@ -57,7 +62,7 @@ class ControlLinks {
     void on_link_up(BusLink& link, int64_t wall_ms);
     /// Returns true if that was the peer's last link.
     bool on_link_down(BusLink& link);
-    void on_sentinel_port(NodeId from, std::string_view payload);
+    void on_port(NodeId from, ControlFrame kind, std::string_view payload);
 
     /// A message to a peer without a link is dropped.
     void send(NodeId to, ControlFrame kind, std::string_view payload);
@@ -69,16 +74,20 @@ class ControlLinks {
     bool has(NodeId peer) const { return links_.contains(peer); }
     /// Returns the bus version, or 0 without a link.
     uint16_t version(NodeId peer) const { return has(peer) ? links_.at(peer).any()->version() : 0; }
-    /// Returns 0 if the peer has named none.
-    uint16_t sentinel_port(NodeId peer) const { return ports_.contains(peer) ? ports_.at(peer) : 0; }
+    /// True if all linked peers and all other members of the ring have at least this bus version. A member
+    /// that is down counts with the version of its last link, and as older if it has had none.
+    bool all_speak(uint16_t version, const RingState& ring, NodeId self) const;
+    Ports ports(NodeId peer) const { return ports_.contains(peer) ? ports_.at(peer) : Ports(); }
 
   private:
     ClusterCounters& counters_;
-    const uint16_t sentinel_port_;
+    const Ports own_ports_;
     BusDialer* dialer_ = nullptr;
     std::map<NodeId, PeerLinks> links_;
     std::map<NodeId, Endpoint> kept_;
-    std::map<NodeId, uint16_t> ports_;  // the peers' Sentinel ports, which outlast their links
+    // These outlast the peers' links.
+    std::map<NodeId, Ports> ports_;
+    std::map<NodeId, uint16_t> last_versions_;
 };
 
 /// Chooses the address that a node announces when `cluster-announce-ip` is not set.

@@ -28,8 +28,9 @@ struct ControlSettings {
     Endpoint bus;             // as announced; an empty host: as others see us
     Endpoint client;
     std::string hostname;
-    std::string bind;            // the directive
-    uint16_t sentinel_port = 0;  // as announced; 0: none
+    std::string bind;                  // the directive
+    uint16_t cluster_client_port = 0;  // as announced; 0: none
+    uint16_t sentinel_port = 0;        // as announced; 0: none
     uint64_t random_seed = 0;
     std::shared_ptr<LevelHost> level_host;       // required
     std::function<void()> check_disk = nullptr;  // updates ClusterCore::disk

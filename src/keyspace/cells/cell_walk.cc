@@ -1,8 +1,8 @@
 #include "keyspace/cells/cell_walk.h"
 
-#include <utility>
-
+#include "base/hashing/hash.h"
 #include "cluster/wire/slots.h"
+#include "engine/index/hash_index.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cluster_state/shard_plan.h"
 #include "keyspace/keyspace.h"
@@ -67,20 +67,53 @@ unsigned CellWalk::next_to_walk(unsigned slot, bool passes_others) const {
 }
 
 uint64_t CellWalk::scan_step(uint64_t cursor, const Visit& visit) {
-    if (cursor >= kSlots) return 0;
+    if (cursor >= ScanCursor::kLimit) return 0;
     // KEYS visits what this node answers for; SCAN goes on until another node has to.
-    const bool passes_others = run_.locks.holds_all() || run_.walk.own_shards_only;
-    const unsigned slot = next_to_walk(static_cast<unsigned>(cursor), passes_others);
-    // The router has chosen this node for the first slot, even if another node covers it by now.
-    const bool sent_here = !std::exchange(is_scanning_, true) && slot == cursor;
-    if (slot == kSlots) return 0;
-    const ShardId shard = shard_of(static_cast<SlotId>(slot));
-    if (!passes_others && !sent_here && !covers(shard)) return slot;
-    if (!lock(shard)) return 0;
-    visit_slot(static_cast<SlotId>(slot), visit);
-    if (run_.walk.task != nullptr) return 0;
-    const unsigned next = next_to_walk(slot + 1, passes_others);
-    return next == kSlots ? 0 : next;
+    const bool passes_others =
+        run_.locks.holds_all() || run_.walk.own_shards_only || run_.walked_shards != nullptr;
+    const auto skip_ahead = [&](ScanCursor from) -> std::optional<ScanCursor> {
+        const unsigned slot = next_to_walk(from.slot, passes_others);
+        if (slot == kSlots) return std::nullopt;
+        return slot == from.slot ? from : ScanCursor{.slot = static_cast<SlotId>(slot)};
+    };
+    const ScanCursor given = ScanCursor::decode(cursor);
+    if (!first_shard_) first_shard_ = shard_of(given.slot);
+    std::optional<ScanCursor> at = skip_ahead(given);
+    // The router has chosen this node for the first shard, even if another node covers it by now.
+    if (at && (shard_of(at->slot) == first_shard_ || covers(shard_of(at->slot)))) {
+        at = step_from(*at, visit);
+        if (at) at = skip_ahead(*at);
+    }
+    return at ? at->encode() : 0;
+}
+
+/// Visits some keys of the cursor's shard. Returns nothing after the last slot, and if the walk can't go on.
+std::optional<ScanCursor> CellWalk::step_from(ScanCursor at, const Visit& visit) {
+    const auto start_of = [this](unsigned slot) -> std::optional<ScanCursor> {
+        if (slot == kSlots || run_.walk.task != nullptr) return std::nullopt;
+        return ScanCursor{.slot = static_cast<SlotId>(slot)};
+    };
+    const ShardId shard = shard_of(at.slot);
+    if (!lock(shard)) return std::nullopt;
+    const uint64_t replica = hash64("scan order", run_.store.hash_seed()) % ScanCursor::kReplicaTags;
+    const bool restarts = at.position != 0 && at.replica != replica;
+    // Replicas that are asked in turn would restart a slot for ever. Smaller steps may also repeat a key,
+    // which KEYS must not.
+    if ((restarts && at.is_restarted) || !run_.walk.listed_pattern.empty() ||
+        !run_.cells->cluster().scans_within_slots.load(std::memory_order_relaxed)) {
+        visit_slot(at.slot, visit);
+        return start_of(at.slot + 1U);
+    }
+    // The index halves its ranges, so its steps soon end on a position that the cursor has enough bits for.
+    constexpr uint64_t kGrain = HashIndex::kEndPosition / ScanCursor::kPositions;
+    uint64_t bucket = at.slot * HashIndex::kEndPosition + (restarts ? 0 : at.position * kGrain);
+    do {
+        bucket = KeyWalk::scan_step(bucket, visit);
+    } while (bucket % kGrain != 0);
+    // The store skips the shards in which it has no keys, but other nodes may have some.
+    if (bucket == 0 || Store::scan_shard(bucket) != shard) return start_of((shard + 1U) * kSlotsPerShard);
+    const auto slot = static_cast<SlotId>(bucket / HashIndex::kEndPosition);
+    return ScanCursor{slot, bucket % HashIndex::kEndPosition / kGrain, replica, restarts || at.is_restarted};
 }
 
 std::optional<std::string_view> CellWalk::draw_key(ShardId shard) {

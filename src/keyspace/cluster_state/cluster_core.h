@@ -56,6 +56,7 @@ struct Peer {
     Liveness liveness = Liveness::down;
     Endpoint bus;
     Endpoint client;
+    uint16_t cluster_client_port = 0;  // 0: cluster clients use the port of `client`
     std::string hostname;
     std::string datacenter;
     std::string rack;
@@ -169,6 +170,8 @@ class ClusterCore {
     unsigned databases = 1;
     /// May clients use databases other than 0 (control/peers/database_gate.h)?
     std::atomic<bool> databases_enabled{false};
+    /// Every node understands a SCAN cursor with a position (cluster/wire/scan_cursor.h).
+    std::atomic<bool> scans_within_slots{false};
     /// Of a cell of so many bytes replicas are sent what a write has changed in it. Set before the node serves.
     size_t least_patched = 2048;
     /// A collection of this weight goes into pages (repl/paged/paged_cell.h).

@@ -15,7 +15,7 @@ namespace torc {
 
 class StepsAhead {
   public:
-    /// A single server's cursor names a bucket (Store::scan_bucket()), and a cluster's names a slot.
+    /// A cursor names a bucket (Store::scan_bucket()), or a whole slot.
     enum class Unit : uint8_t { bucket, slot };
     struct Place {
         Unit unit = Unit::bucket;

@@ -4,6 +4,7 @@
 #include <unordered_set>
 
 #include "commands/errors.h"
+#include "node/routing/walk_replies.h"
 #include "resp/number.h"
 #include "resp/reply_reader.h"
 
@@ -48,6 +49,13 @@ void Gather::part(size_t number, std::string_view reply) {
     if (--missing_ == 0) ticket_.complete(combine());
 }
 
+std::vector<std::string_view> Gather::replies() const {
+    std::vector<std::string_view> all;
+    all.reserve(parts_.size());
+    for (const Part& part : parts_) all.emplace_back(part.reply);
+    return all;
+}
+
 std::string Gather::combine() const {
     const auto lacks_replicas = [](const Part& part) { return part.reply.starts_with("-NOREPLICAS"); };
     const auto may_be_applied = [](const Part& part) {
@@ -55,8 +63,9 @@ std::string Gather::combine() const {
     };
     if (writes_ && std::ranges::any_of(parts_, lacks_replicas) && std::ranges::any_of(parts_, may_be_applied))
         return "-INDOUBT write may have been applied to some of its keys (others lack replicas)\r\n";
+    const bool needs_all_parts = kind_ != GatherKind::pages && kind_ != GatherKind::key_counts;
     for (const Part& part : parts_)
-        if (!part.reply.empty() && part.reply.front() == '-') return part.reply;
+        if (needs_all_parts && part.reply.starts_with('-')) return part.reply;
     return combine_by_kind().value_or("-ERR a node sent a malformed reply\r\n");
 }
 
@@ -70,6 +79,10 @@ std::optional<std::string> Gather::combine_by_kind() const {
             return elements_in_order();
         case GatherKind::together:
             return distinct_elements();
+        case GatherKind::pages:
+            return combine_scans(replies(), parts_.front().places.at(0), parts_.front().places.at(1));
+        case GatherKind::key_counts:
+            return combine_key_counts(replies());
         case GatherKind::any:
             return any_reply();
         case GatherKind::least:

@@ -22,17 +22,19 @@ class Gather : public std::enable_shared_from_this<Gather> {
         : kind_(kind), resp3_(resp3), ticket_(std::move(ticket)) {}
 
     /// A part is expected; `places`: where its elements belong. Returns its number. All before the first
-    /// part().
+    /// part(). The first part of GatherKind::pages has the two slots of combine_scans() as its places.
     size_t expect(std::vector<size_t> places = {});
     void seed(uint64_t random) { rng_ = Rng(random); }
     /// The whole is an error when the parts' replies are larger than this together.
     void bound(size_t most_bytes) { room_bytes_ = most_bytes; }
     /// Its parts write: `-NOREPLICAS` is the whole's error only where none of them may have been applied.
     void note_writes() { writes_ = true; }
-    /// When the last is in, the ticket gets the whole. An error of any part is the whole's.
+    /// When the last is in, the ticket gets the whole. An error of any part is the whole's, except as
+    /// walk_replies.h says.
     void part(size_t number, std::string_view reply);
 
   private:
+    std::vector<std::string_view> replies() const;
     std::string combine() const;
     // Each returns nothing if a part's reply has the wrong form.
     std::optional<std::string> combine_by_kind() const;

@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
+#include "keyspace/cluster_state/own_share.h"
 #include "keyspace/cluster_state/replica_disks.h"
 #include "keyspace/key_refused.h"
 #include "node/leaderless/quorum/digest_op.h"
@@ -20,11 +21,12 @@ namespace torc {
 namespace {
 
 /// The MOVED error; nothing if the peer hasn't announced its address for clients.
-std::optional<std::string> moved_to(const Peer* peer, SlotId slot) {
+std::optional<std::string> moved_to(const Peer* peer, SlotId slot, EndpointType type) {
     if (peer == nullptr || peer->client.port == 0) return std::nullopt;
     const std::string& host = !peer->client.host.empty() ? peer->client.host : peer->bus.host;
     if (host.empty()) return std::nullopt;
-    return fmt::format("MOVED {} {}:{}", slot, host, peer->client.port);
+    const uint16_t port = peer->cluster_client_port != 0 ? peer->cluster_client_port : peer->client.port;
+    return fmt::format("MOVED {} {}:{}", slot, preferred_host(type, host, peer->hostname), port);
 }
 
 /// A read whose digests differ runs again, and must not see a write that its client has sent after it. A
@@ -208,10 +210,16 @@ bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, S
 bool KeyRouter::redirects(const RouteInput& in, SlotId slot, NodeId target, bool write) {
     // A client that takes this node for a replica may read here without READONLY. After a redirect it would
     // come back again and again.
-    if ((!write && peers_.plans.ring().owns(peers_.cluster.self, shard_of(slot))) ||
+    if ((!write && peers_.plans.ring().owns(peers_.cluster.self, shard_of(slot))) || !in.is_from_client() ||
         in.client.state->user == kPeerUser)  // a connection inside the process can't go elsewhere
         return false;
-    const auto moved = moved_to(peers_.plans.topology().peer(target), slot);
+    // With two ports, only cluster clients are redirected, and only to the node that the slot map names.
+    const Topology& topology = peers_.plans.topology();
+    if (in.client.state->port_view != PortView::mixed &&
+        (view_of_client(*in.client.state) != PortView::cluster_node ||
+         target != mapped_primary(topology, peers_.cluster.self, shard_of(slot))))
+        return false;
+    const auto moved = moved_to(topology.peer(target), slot, peers_.local.settings().preferred_endpoint());
     if (!moved) return false;
     ClusterCounters::add(peers_.cluster.counters.redirects);
     in.error = *moved;

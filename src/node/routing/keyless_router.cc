@@ -2,18 +2,24 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-#include <map>
+#include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "commands/cluster/cluster_scan.h"
+#include "commands/cluster/port_view.h"
 #include "commands/cluster/torc_on.h"
 #include "commands/command_table.h"
+#include "commands/keys/scan_options.h"
 #include "commands/renamed_commands.h"
+#include "commands/server/info_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
+#include "node/local/core/command_databases.h"
 #include "node/local/dispatch/refusals.h"
+#include "node/routing/walk_admission.h"
+#include "resp/number.h"
 
 namespace torc {
 namespace {
@@ -28,6 +34,14 @@ ForwardedRequest read_request(Args words, ShardId shard, NodeId node) {
     return request;
 }
 
+/// The command itself reports a COUNT that is no positive number.
+int64_t count_of_scan(Args args) {
+    int64_t count = ScanOptions().count;
+    for (size_t i = 2; i + 1 < args.size(); i += 2)
+        if (word_is(args[i], "count")) count = parse_integer(args[i + 1]).value_or(0);
+    return count;
+}
+
 }  // namespace
 
 Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
@@ -36,58 +50,130 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
         return in.refuse(fmt::format("ERR {} is not allowed in cluster mode", upper_case(in.spec().name)));
     if (!in.is_from_client() || spread == Spread::this_node) return Routed::here;
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
-    if (has_tagged_cursor(in.spec())) return route_by_cursor(in);
-    if (peers_.local.settings().scope_is_node() && in.client.state->user != kPeerUser) return Routed::here;
+    if (walks_own_share(peers_, in)) return Routed::here;
     if (spread == Spread::by_cursor) return route_by_cursor(in);
     return spread == Spread::to_nodes && !peers_.plans.is_alone() ? ask_all_owners(in) : Routed::here;
 }
 
 Routed KeylessRouter::route_by_cursor(const RouteInput& in) {
-    const std::string_view cursor = in.args[1];
-    unsigned slot = 0;
-    if (has_tagged_cursor(in.spec())) {
-        const auto named = slot_of_tagged_cursor(cursor);
-        if (!named) return Routed::here;  // the command only returns the first cursor, or an error
-        slot = *named;
-    } else {
-        std::from_chars(cursor.data(), cursor.data() + cursor.size(), slot);
-    }
-    const ShardId shard = shard_of(static_cast<SlotId>(slot % kSlots));
-    const NodeId owner = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
-    if (owner == 0) return refuse_without_replica(in, shard);
+    const std::optional<ScanCursor> cursor =
+        has_tagged_cursor(in.spec())
+            ? parse_tagged_cursor(in.args[1])
+            : ScanCursor::decode(std::strtoull(std::string(in.args[1]).c_str(), nullptr, 10));
+    if (!cursor) return Routed::here;  // the command only returns the first cursor, or an error
+    const ShardId shard = shard_of(cursor->slot);
+    NodeId node = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
+    if (node == 0) return refuse_without_replica(in, shard);
     // The coordinator serves the step unless its copy may lack keys that the shown owner has.
     const ShardPlan& plan = peers_.plans.plan(shard);
-    if (has_linearizable_cells(peers_.plans.ring()) || !peers_.cluster.placement.is_plain() ||
-        plan.best < 0 || !plan.replicas[static_cast<size_t>(plan.best)].settled) {
-        if (owner == peers_.cluster.self) return Routed::here;
-        return forwarder_.forward(in.client, read_request(in.args, shard, owner));
+    if (!has_linearizable_cells(peers_.plans.ring()) && peers_.cluster.placement.is_plain() &&
+        plan.best >= 0 && plan.replicas[static_cast<size_t>(plan.best)].settled)
+        node = remote_coordinator_of(plan) == 0 ? peers_.cluster.self : 0;
+    // A cursor within a slot shows that the keys lie close together.
+    const bool looks_ahead = in.spec().gather == GatherKind::pages && cursor->position == 0;
+    return scan_from(in, shard, node, looks_ahead ? end_of_scan(in, shard) : shard + 1U);
+}
+
+/// Sends the call to `node`, or to the shard's coordinator if that is 0. It stops at the first shard of
+/// another node, so the owners of the shards from there to `end_shard` are asked at the same time.
+Routed KeylessRouter::scan_from(const RouteInput& in, ShardId shard, NodeId node, unsigned end_shard) {
+    const auto owner_of = [this](size_t each) {
+        return shown_owner(peers_.plans.topology(), peers_.cluster, static_cast<ShardId>(each));
+    };
+    const NodeId first_owner = owner_of(shard);
+    size_t first = shard + 1U;
+    while (first < end_shard && owner_of(first) == first_owner) ++first;
+    Shares shares;
+    size_t end = first;
+    for (; end < end_shard; ++end) {
+        const NodeId owner = owner_of(end);
+        if (!shares.contains(owner) && !takes_shards(owner)) break;
+        shares[owner].set(end);
     }
-    if (remote_coordinator_of(plan) == 0) return Routed::here;
-    return forwarder_.forward(in.client, read_request(in.args, shard, 0));
+    if (shares.empty() && node == peers_.cluster.self) return Routed::here;
+    if (shares.empty()) return forwarder_.forward(in.client, read_request(in.args, shard, node));
+    std::vector<ForwardedRequest> parts = requests_for(shares, in.args);
+    parts.insert(parts.begin(), read_request(in.args, shard, node));
+    return gather(in, std::move(parts), {first * kSlotsPerShard, end * kSlotsPerShard});
+}
+
+/// Returns the end of the shards from `first` on that hold about COUNT keys. The mean of this node's shards
+/// stands for each shard that it lacks.
+unsigned KeylessRouter::end_of_scan(const RouteInput& in, ShardId first) const {
+    const ShardSet& owned = peers_.plans.ring().owned(peers_.cluster.self);
+    const DbId db = selected_db(*in.client.state);
+    const auto keys_in = [&](unsigned shard) {
+        return static_cast<double>(peers_.cluster.cells[shard].by_db.keys(db));
+    };
+    double mean = 0;
+    if (const size_t shards = owned.count(); shards != kShards)
+        for_each_shard(owned, [&](ShardId shard) { mean += keys_in(shard) / static_cast<double>(shards); });
+    auto left = static_cast<double>(count_of_scan(in.args));
+    unsigned end = first;
+    for (; end < kShards && left > 0; ++end) left -= owned[end] ? keys_in(end) : mean;
+    return end;
+}
+
+/// True if the owner is alive, and understands the prefix kForShards.
+bool KeylessRouter::takes_shards(NodeId owner) const {
+    if (owner == peers_.cluster.self) return true;
+    const Peer* const peer = peers_.plans.topology().peer(owner);
+    return peer != nullptr && peer->liveness == Liveness::alive &&
+           peers_.links.version_of(owner) >= kBusVersionForShards;
 }
 
 /// This node assigns the shards. If each owner chose by its own view, a shard that is being handed over would
 /// be covered twice or not at all.
+std::vector<ForwardedRequest> KeylessRouter::requests_for(const Shares& shares, Args words) const {
+    std::vector<ForwardedRequest> requests;
+    for (const auto& [owner, shards] : shares) {
+        const std::string shard_bytes = shard_set_bytes(shards);
+        std::vector<std::string_view> prefixed(words.begin(), words.end());
+        if (owner == peers_.cluster.self || peers_.links.version_of(owner) >= kBusVersionForShards)
+            prefixed.insert(prefixed.begin(), {kForShards, shard_bytes});
+        requests.push_back(read_request(prefixed, 0, owner));
+    }
+    return requests;
+}
+
+/// `places` are those of the first part.
+Routed KeylessRouter::gather(const RouteInput& in, std::vector<ForwardedRequest> parts,
+                             std::vector<size_t> places) {
+    const auto whole = forwarder_.begin_gather(in.client, in.spec().gather);
+    for (ForwardedRequest& part : parts)
+        forwarder_.bind_part(in.client, whole, whole->expect(std::exchange(places, {})), part);
+    for (ForwardedRequest& part : parts) forwarder_.send(std::move(part));
+    return Routed::elsewhere;
+}
+
 Routed KeylessRouter::ask_all_owners(const RouteInput& in) {
-    std::map<NodeId, ShardSet> owners;
+    Shares shares;
     for (ShardId shard = 0; shard < kShards; ++shard) {
         const NodeId owner = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
         if (owner == 0) return refuse_without_replica(in, shard);
-        owners[owner].set(shard);
+        shares[owner].set(shard);
     }
-    const auto gather = forwarder_.begin_gather(in.client, in.spec().gather);
-    for (size_t i = 0; i < owners.size(); ++i) (void)gather->expect();
-    size_t part = 0;
-    for (const auto& [owner, shards] : owners) {
-        const std::string shard_bytes = shard_set_bytes(shards);
-        std::vector<std::string_view> words(in.args.begin(), in.args.end());
-        if (owner == peers_.cluster.self || peers_.links.version_of(owner) >= kBusVersionForShards)
-            words.insert(words.begin(), {kForShards, shard_bytes});
-        ForwardedRequest request = read_request(words, 0, owner);
-        forwarder_.bind_part(in.client, gather, part++, request);
-        forwarder_.send(std::move(request));
-    }
-    return Routed::elsewhere;
+    return gather(in, requests_for(shares, in.args));
+}
+
+Routed KeylessRouter::route_key_counts(const RouteInput& in) {
+    constexpr int64_t kTimeoutMs = 500;  // health checks send INFO, and must not wait long for another node
+    if (!in.client.replies->empty()) return in.wait_for_replies();
+    const NodeId self = peers_.cluster.self;
+    if (!in.is_from_client() || view_of_client(*in.client.state) != PortView::standalone ||
+        !peers_.cluster.gathered() || peers_.plans.ring().owned(self).all() ||
+        !info_shows_keyspace(in.args.subspan(1)))
+        return Routed::here;
+    Shares shares;
+    for (ShardId shard = 0; shard < kShards; ++shard)
+        shares[shown_owner(peers_.plans.topology(), peers_.cluster, shard)].set(shard);
+    if (!std::ranges::all_of(shares, [this](const auto& share) { return takes_shards(share.first); }))
+        return Routed::here;
+    const std::string_view words[] = {in.spec().name, "keyspace", kInfoOfShare};
+    std::vector<ForwardedRequest> parts = requests_for(shares, words);
+    for (ForwardedRequest& part : parts) part.deadline_ms = peers_.clock.now_ms() + kTimeoutMs;
+    parts.insert(parts.begin(), read_request(in.args, 0, self));
+    return gather(in, std::move(parts));
 }
 
 Routed KeylessRouter::route_script(const RouteInput& in) {

@@ -4,6 +4,9 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <map>
+#include <vector>
+
 #include "node/routing/key_router.h"
 
 namespace torc {
@@ -23,13 +26,23 @@ class KeylessRouter {
 
     /// Routes KEYS, SCAN, DBSIZE and their kin as their rows' Spread says.
     Routed route_whole_keyspace(const RouteInput& in);
+    /// Routes INFO. A node that poses as one Redis, but lacks some shards, asks their owners for the numbers
+    /// of keys. It shows its own numbers if an owner fails to answer within half a second.
+    Routed route_key_counts(const RouteInput& in);
     /// Sends a script without keys to the node that coordinates all shards. There must be such a node.
     Routed route_script(const RouteInput& in);
     /// Sends the command inside TORC.ON to the node that it names, if the client may run it.
     Routed route_to_named_node(const RouteInput& in);
 
   private:
+    using Shares = std::map<NodeId, ShardSet>;
+
     Routed route_by_cursor(const RouteInput& in);
+    Routed scan_from(const RouteInput& in, ShardId shard, NodeId node, unsigned end_shard);
+    unsigned end_of_scan(const RouteInput& in, ShardId first) const;
+    bool takes_shards(NodeId owner) const;
+    std::vector<ForwardedRequest> requests_for(const Shares& shares, Args words) const;
+    Routed gather(const RouteInput& in, std::vector<ForwardedRequest> parts, std::vector<size_t> places = {});
     Routed ask_all_owners(const RouteInput& in);
 
     PeerLayer& peers_;

@@ -149,6 +149,7 @@ Routed Router::route_by_keys(const RouteInput& in) {
     const bool has_one_coordinator = peers_.plans.ring().decides_as_one();
     const std::span<const KeyPosition> keys = rules_.key_positions(spec, in.args);
     if (keys.empty()) {
+        if (spec.gather == GatherKind::key_counts) return keyless_.route_key_counts(in);
         if (runs_script(spec) && has_one_coordinator) return keyless_.route_script(in);
         // A command that replies later by itself, such as BGSAVE, would overtake the replies still to come.
         return (spec.flags & kFast) == 0 && !in.client.replies->empty() ? in.wait_for_replies()

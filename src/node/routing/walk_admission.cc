@@ -4,6 +4,8 @@
 #include <vector>
 
 #include "cluster/ring/cell_levels.h"
+#include "commands/cluster/cluster_scan.h"
+#include "keyspace/cluster_state/own_share.h"
 #include "node/local/dispatch/command_keys.h"
 
 namespace torc {
@@ -76,6 +78,9 @@ std::string_view refusal_of_walk(PeerLayer& peers, const ClientCore& client, con
 Routed admit_walks(PeerLayer& peers, const RouteInput& in) {
     constexpr int64_t kMaxWaitMs = 10'000;
     if (!in.is_from_client() || in.client.state->multi_failed) return Routed::here;
+    // The node that would run the command doesn't know the client's port.
+    if (has_tagged_cursor(in.spec()) && view_of_client(*in.client.state) == PortView::standalone)
+        return in.refuse(kClusterSupportDisabled);
     std::string_view refusal = refusal_of_walk(peers, in.client, in.spec(), in.args);
     for (const QueuedCommand& queued : in.client.state->queue) {
         if (!refusal.empty() || !walks_keys(*queued.spec)) continue;
@@ -86,6 +91,11 @@ Routed admit_walks(PeerLayer& peers, const RouteInput& in) {
     const bool waits =
         refusal == kWalkIsEarly && peers.paused.pause(in.client, PauseReason::replica, nullptr, kMaxWaitMs);
     return waits ? Routed::wait : in.refuse(refusal);
+}
+
+bool walks_own_share(PeerLayer& peers, const RouteInput& in) {
+    return !has_tagged_cursor(in.spec()) && walks_own_share(*in.client.state, peers.local.settings(),
+                                                            peers.plans.topology(), peers.cluster.self);
 }
 
 std::string_view refusal_of_own_walk(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec,

@@ -13,6 +13,9 @@ namespace torc {
 /// to 10 s for replicas that are catching up.
 Routed admit_walks(PeerLayer& peers, const RouteInput& in);
 
+/// True if the walk covers only this node's share of the keys, and so runs here.
+bool walks_own_share(PeerLayer& peers, const RouteInput& in);
+
 /// The error of a walk inside a script, which uses this node's copy and can't wait. Empty if the walk may
 /// run.
 std::string_view refusal_of_own_walk(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec,

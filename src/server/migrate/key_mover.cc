@@ -175,7 +175,7 @@ bool KeyMover::transfer_pieces(Key& key, const ReplyTree& taken) {
     if (!begin_transfer(key)) return false;
     const auto info = ask_target({PieceWriter::Words{"INFO", "cluster"}});
     if (!info) return false;
-    const bool is_cluster = info->front().text.contains("cluster_enabled:1");
+    const bool is_cluster = is_cluster_info(info->front().text);
     // A cluster restores larger values than it renames, and Redis renames nothing in a slot that it imports.
     const bool tries_whole = is_cluster && key.transfers == 1;
     if (tries_whole && try_transfer_whole(key)) return !request_.copies;

@@ -47,7 +47,8 @@ Result<void> ClusterRdb::begin(ClientState& client) {
         return fail(ErrorKind::busy,
                     "ERR this node is making an RDB file for another client: try again later");
     if (thread_.joinable()) thread_.join();
-    const Receiver receiver{client.id, &node_.core().clients.core_of(client).thread.host};
+    const Receiver receiver{client.id, &node_.core().clients.core_of(client).thread.host,
+                            client.listed_shards != nullptr ? *client.listed_shards : ~ShardSet()};
     log_notice("{} copies the cluster's data", client.address);
     thread_ = std::thread([this, receiver] { run(receiver); });
     return {};
@@ -91,6 +92,7 @@ Result<void> ClusterRdb::write_file(const Receiver& receiver, RdbDraft& file) {
     ExportedCluster cluster{"this node",
                             [this](const std::string&) { return connect_inside(loop_, "export:0"); }};
     cluster.lists_all_keys = true;
+    cluster.shards = receiver.shards;
     cluster.for_7_4 = node_.config().text("repl-field-expiry") == "yes";
     bool has_receiver = true;
     cluster.is_wanted = [&] { return has_receiver && !is_stopping_.load(); };

@@ -1,4 +1,4 @@
-// Answers `redis-cli --rdb` on a cluster node. A thread reads all keys of the cluster through a connection
+// Answers `redis-cli --rdb` and `--cluster backup` on a cluster. A thread reads the keys through a connection
 // inside the process (import/cluster_export.h), writes them to a file without a name, and sends that.
 // A failure before the file is complete reaches the client as an error reply.
 //
@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "base/result.h"
+#include "cluster/wire/shard_set.h"
 
 namespace torc {
 
@@ -37,6 +38,7 @@ class ClusterRdb {
     struct Receiver {
         uint64_t client = 0;
         WorkerHost* host = nullptr;
+        ShardSet shards;  // whose keys it gets
     };
 
     void run(const Receiver& receiver);

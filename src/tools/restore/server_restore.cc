@@ -187,7 +187,7 @@ Result<std::set<std::string>> TargetRestorer::nodes_to_scan() {
     nodes.clear();
     for (const ReplyTree& range : ranges->items)
         if (range.items.size() > 2 && range.items[2].items.size() > 1)
-            nodes.insert(fmt::format("{}:{}", range.items[2].items[0].text, range.items[2].items[1].text));
+            nodes.insert(address_in_slot_map(range.items[2]));
     return nodes;
 }
 
@@ -209,7 +209,7 @@ Result<void> TargetRestorer::delete_others_among(unsigned db, const std::vector<
 }
 
 Result<void> TargetRestorer::list_target(const std::string& node, unsigned db, NameSpool& names) {
-    // A cluster's SCAN takes a call for each range of slots, even in an empty database.
+    // An older cluster's SCAN takes a call for each range of slots, even in an empty database.
     if (const auto size = link_.call(db, {"DBSIZE"}, node); size && size->number() == 0) return {};
     const std::vector<std::string>& patterns = restore_.filter.patterns;
     const std::string pattern = patterns.size() == 1 ? patterns.front() : "*";
@@ -255,8 +255,7 @@ Result<RestoreReport> TargetRestorer::run(const PastKeys::Progress& progress) {
     // HELLO needs no permission, unlike INFO.
     const auto hello = link_.call(0, {"HELLO"});
     const auto info = link_.call(0, {"INFO", "cluster"});
-    is_cluster_ =
-        info ? info->text.contains("cluster_enabled:1") : hello && (*hello)["mode"].text == "cluster";
+    is_cluster_ = info ? is_cluster_info(info->text) : hello && (*hello)["mode"].text == "cluster";
     if (auto done = restore_functions(); !done) return fail(done.error());
     if (auto done = restore_keys(progress); !done) return fail(done.error());
     if (rules_.deletes_others && keys_.losses().empty())

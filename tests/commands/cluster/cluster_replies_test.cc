@@ -59,6 +59,20 @@ TEST_F(ClusterReplies, SlotsLeaveTheDeadOutButNeverARangesOnlyNode) {
                   "*3\r\n:12000\r\n:16383\r\n" + slot_node(2));
 }
 
+TEST_F(ClusterReplies, TheMapNamesThePreferredEndpointAndTheClusterClientPort) {
+    cluster.node(1).hostname = "one";
+    cluster.node(1).cluster_client_port = 7100;
+    const std::string rest = ":7100\r\n$40\r\n" + node_name(1), ip = "$2\r\nip\r\n$8\r\n10.0.0.1\r\n";
+    ASSERT_TRUE(here.configuration.set({{"cluster-preferred-endpoint-type", "hostname"}}));
+    EXPECT_THAT(run("CLUSTER SLOTS"), HasSubstr("$3\r\none\r\n" + rest + "\r\n*2\r\n" + ip));
+    EXPECT_THAT(run("CLUSTER SLOTS"), HasSubstr("10.0.0.2\r\n:7000\r\n"));
+    EXPECT_THAT(run("CLUSTER SHARDS"), HasSubstr(":7100\r\n" + ip + "$8\r\nendpoint\r\n$3\r\none\r\n"));
+    EXPECT_THAT(run("CLUSTER NODES"), HasSubstr(" 10.0.0.1:7100@17000,one "));
+    ASSERT_TRUE(here.configuration.set({{"cluster-preferred-endpoint-type", "unknown-endpoint"}}));
+    EXPECT_THAT(run("CLUSTER SLOTS"), HasSubstr("$-1\r\n" + rest + "\r\n*4\r\n" + ip + "$8\r\nhostname\r\n"));
+    EXPECT_THAT(run("CLUSTER SHARDS"), HasSubstr("endpoint\r\n$0\r\n\r\n"));
+}
+
 TEST_F(ClusterReplies, HostnamesAreMetadata) {
     cluster.node(1).hostname = "one.example";
     cluster.shown.ranges = {{{0, 16383}, {1}}};

@@ -9,6 +9,7 @@
 #include "keyspace/entries/position_records.h"
 #include "node/linearizable/leader/leader_session.h"
 #include "node/local/dispatch/refusals.h"
+#include "node/routing/walk_admission.h"
 
 namespace torc {
 namespace {
@@ -117,9 +118,8 @@ std::optional<Routed> LevelRouter::route_without_keys(const RouteInput& in) {
     if (const auto& shards = in.client.cluster.request.walked_shards; shards != nullptr && flushes_keys(spec))
         return route_flush_part(in, *shards);
     // A peer that asks for the keys of this node has split the walk already.
-    const bool is_whole_walk = walks_keys(spec) && in.is_from_client() &&
-                               (flushes_keys(spec) || !parts_.peers.local.settings().scope_is_node() ||
-                                in.client.state->user == kPeerUser);
+    const bool is_whole_walk =
+        walks_keys(spec) && in.is_from_client() && (flushes_keys(spec) || !walks_own_share(parts_.peers, in));
     if (!is_whole_walk && !runs_script(spec))
         return walks_keys(spec) ? leave_to_leaderless(in) : std::nullopt;
     if (state.level_switch && (flushes_keys(spec) || runs_script(spec) || has_one_group_of_all_keys()))

@@ -15,6 +15,7 @@
 #include "commands/node_view.h"
 #include "commands/transactions.h"
 #include "keyspace/cells/cell_store.h"
+#include "keyspace/cluster_state/own_share.h"
 #include "node/local/clients/reply_room.h"
 #include "node/local/core/command_databases.h"
 #include "node/local/core/disk_health.h"
@@ -250,10 +251,11 @@ void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec)
     run.walk.listing = client.fetch.take_listing();
     run.walk.steps = client.fetch.steps;
     run.walk.task_result = client.fetch.task_result();
-    // A forwarded command is one part of an answer for the whole cluster, which the node's own connections get too.
-    run.walk.own_shards_only = client.feeder == nullptr && worker.node.config.live.scope_is_node() &&
-                               client.state->user != kPeerUser && !has_tagged_cursor(spec);
     if (worker.coordinator == nullptr) return;
+    // A forwarded command is one part of an answer for the whole cluster.
+    run.walk.own_shards_only =
+        client.feeder == nullptr && !has_tagged_cursor(spec) &&
+        walks_own_share(*client.state, worker.node.config.live, *run.topology, worker.node.cluster->self);
     run.walk.serve_others = [&worker, &client] {
         (void)worker.serve_meanwhile(client);
         client.handle->wake();  // it has ignored its wake-ups meanwhile

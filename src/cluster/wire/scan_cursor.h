@@ -1,0 +1,42 @@
+// The cursor of SCAN on a cluster. It stays below 2^53, because some clients parse it as a double.
+//
+//   bit    52          34..51    14..33     0..13
+//          restarted   replica   position   slot
+//
+// At the start of a slot the cursor is just the slot's number, and is valid on every replica. Replicas order
+// the keys of a slot differently, so a position is valid only on the replica that has issued it.
+#pragma once
+
+#include <cstdint>
+
+#include "base/types.h"
+
+namespace torc {
+
+/// An older node takes a cursor with a position for the end of the scan.
+inline constexpr uint16_t kBusVersionScanPositions = 10;
+
+struct ScanCursor {
+    static constexpr unsigned kPositionBits = 20;
+    static constexpr uint64_t kPositions = uint64_t{1} << kPositionBits, kReplicaTags = uint64_t{1} << 18;
+    /// All valid cursors are below this.
+    static constexpr uint64_t kLimit = kSlots * kPositions * kReplicaTags * 2;
+
+    SlotId slot = 0;
+    uint64_t position = 0;      // the leading bits of a position in the replica's index
+    uint64_t replica = 0;       // a tag of that index's order
+    bool is_restarted = false;  // the slot was begun on another replica before
+
+    static constexpr ScanCursor decode(uint64_t number) {
+        const uint64_t rest = number / kSlots;
+        return {static_cast<SlotId>(number % kSlots), rest % kPositions, rest / kPositions % kReplicaTags,
+                rest / kPositions / kReplicaTags != 0};
+    }
+    constexpr uint64_t encode() const {
+        if (position == 0) return slot;
+        return (((is_restarted ? kReplicaTags : 0) + replica) * kPositions + position) * kSlots + slot;
+    }
+};
+static_assert(ScanCursor::kLimit == uint64_t{1} << 53);
+
+}  // namespace torc

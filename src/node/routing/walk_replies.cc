@@ -1,0 +1,81 @@
+#include "node/routing/walk_replies.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "cluster/wire/scan_cursor.h"
+#include "cluster/wire/slots.h"
+#include "resp/reply_tree.h"
+
+namespace torc {
+namespace {
+
+constexpr std::string_view kKeyspaceHeading = "# Keyspace\r\n";
+
+/// Returns the number that follows the first `label` in `text`, or 0.
+uint64_t number_after_label(std::string_view text, std::string_view label) {
+    uint64_t number = 0;
+    if (const size_t at = text.find(label); at != std::string_view::npos)
+        std::from_chars(text.data() + at + label.size(), text.data() + text.size(), number);
+    return number;
+}
+
+}  // namespace
+
+std::string combine_scans(std::span<const std::string_view> replies, uint64_t first_slot, uint64_t end_slot) {
+    std::vector<ReplyTree> pages(replies.size());
+    std::ranges::transform(replies, pages.begin(), reply_tree);
+    if (std::ranges::any_of(pages, [](const ReplyTree& page) { return page.items.size() != 2; }) ||
+        std::cmp_not_equal(pages.front().items[0].number(), first_slot))
+        return std::string(replies.front());
+
+    uint64_t next = end_slot % kSlots, last_slot = end_slot;
+    for (const ReplyTree& page : std::span(pages).subspan(1)) {
+        const auto cursor = static_cast<uint64_t>(page.items[0].number());
+        if (cursor == 0 || ScanCursor::decode(cursor).slot >= last_slot) continue;
+        next = cursor;
+        last_slot = ScanCursor::decode(cursor).slot;
+    }
+    // Only the node that has stopped in the last slot has keys of it, and those lie before its cursor.
+    std::string keys;
+    size_t count = 0;
+    for (const ReplyTree& page : pages)
+        for (const ReplyTree& key : page.items[1].items) {
+            if (key_slot(key.text) > last_slot) continue;
+            keys += fmt::format("${}\r\n{}\r\n", key.text.size(), key.text);
+            ++count;
+        }
+    const std::string cursor = std::to_string(next);
+    return fmt::format("*2\r\n${}\r\n{}\r\n*{}\r\n{}", cursor.size(), cursor, count, keys);
+}
+
+std::string combine_key_counts(std::span<const std::string_view> replies) {
+    const std::string_view own = replies.front();
+    if (!std::ranges::all_of(replies,
+                             [](std::string_view reply) { return reply.contains(kKeyspaceHeading); }))
+        return std::string(own);
+    struct Counts {
+        uint64_t keys = 0, expires = 0;
+    };
+    std::map<uint64_t, Counts> by_db;
+    for (const std::string_view reply : replies.subspan(1))
+        for (size_t at = reply.find("\ndb"); at != std::string_view::npos; at = reply.find("\ndb", at + 1)) {
+            const std::string_view line = reply.substr(at);
+            Counts& counts = by_db[number_after_label(line, "db")];
+            counts.keys += number_after_label(line, "keys=");
+            counts.expires += number_after_label(line, "expires=");
+        }
+    // The reply is a bulk or a verbatim string, and the keyspace is its last section.
+    const size_t begin = own.find('\n') + 1, end = own.rfind(kKeyspaceHeading) + kKeyspaceHeading.size();
+    std::string text(own.substr(begin, end - begin));
+    for (const auto& [db, counts] : by_db)
+        text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", db, counts.keys, counts.expires);
+    return fmt::format("{}{}\r\n{}\r\n", own.front(), text.size(), text);
+}
+
+}  // namespace torc
