@@ -16,13 +16,16 @@ constexpr uint64_t kPercentWhenShort = 120;
 constexpr uint64_t kMaxReserve = 4 << 20;
 constexpr uint64_t kMinReserve = 64 << 10;
 constexpr uint64_t kDeadWorthClosing = 64 << 10;
+/// Writers are slow if they fill no segment in one period. A trim begins compaction jobs for kTrimNs.
+constexpr int64_t kTrimPeriodNs = 20'000'000'000, kTrimNs = 3'000'000'000;
 
 }  // namespace
 
 SpaceGuard::SpaceGuard(SegmentSet& segments, Log& log, const Clock& clock)
     : segments_(SegmentSetWriter::of(segments)), log_(log), clock_(clock), full_(clock) {
     last_total_ = measure().total;
-    last_appended_ = log_.appended_bytes();
+    appended_before_period_ = last_appended_ = log_.appended_bytes();
+    period_began_ns_ = clock_.monotonic_ns();
 }
 
 SpaceGuard::Use SpaceGuard::measure() const {
@@ -49,6 +52,7 @@ bool SpaceGuard::is_short(const Use& use, const CompactionLimits& configured) {
 CompactionLimits SpaceGuard::limits(const CompactionLimits& configured) {
     CompactionLimits now = configured;
     now.slack_segments -= std::min(now.slack_segments, kHeadStart);
+    if (looked_at_ns_ < trims_until_ns_) now.slack_segments = 0;
     if (is_holding_) now.bytes_per_second = 0;
     const Use use = measure();
     if (!is_short(use, configured)) return now;
@@ -119,6 +123,20 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     log_.limit_growth(
         {.by_bound = appended + by_bound, .by_disk = appended + by_disk, .room_is_coming = is_working});
     keep_reserve(use, configured);
+    trim_slow_log(use, appended, configured);
+}
+
+/// Without this, the slack and the active segment would be most of a small store's directory.
+void SpaceGuard::trim_slow_log(const Use& use, uint64_t appended, const CompactionLimits& configured) {
+    if (looked_at_ns_ - period_began_ns_ < kTrimPeriodNs) return;
+    const bool is_slow = appended - appended_before_period_ < configured.segment_bytes;
+    period_began_ns_ = looked_at_ns_;
+    appended_before_period_ = appended;
+    CompactionLimits tight = configured;
+    tight.slack_segments = 0;
+    if (!is_slow || use.total <= space_bound(use.live, tight) + configured.segment_bytes / 4) return;
+    (void)close_dead_segment();
+    trims_until_ns_ = looked_at_ns_ + kTrimNs;
 }
 
 bool SpaceGuard::close_dead_segment() {

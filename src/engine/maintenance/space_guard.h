@@ -4,6 +4,7 @@
 //   bound    200 % of the live bytes and 4 segments. Compaction begins two segments earlier; a faster
 //            writer waits at the bound. When the bound itself falls (many deletions), writers go on at half
 //            the rate at which compaction frees.
+//            A slow writer needs no such slack: its log is trimmed at a quarter of a segment above 200 %.
 //   disk     The space below the floor is for compaction and deletions. Writers wait at the floor while
 //            compaction can make room, and are refused when it can't. The reserve (reserved_disk.h)
 //            helps if another process has filled the disk.
@@ -65,6 +66,7 @@ class SpaceGuard {
     static uint64_t floor_of(const Use& use, const CompactionLimits& configured);
     static bool is_short(const Use& use, const CompactionLimits& configured);
     uint64_t room_by_bound(const Use& use, uint64_t appended, const CompactionLimits& configured);
+    void trim_slow_log(const Use& use, uint64_t appended, const CompactionLimits& configured);
     void keep_reserve(const Use& use, const CompactionLimits& configured);
 
     SegmentSetWriter& segments_;
@@ -76,7 +78,10 @@ class SpaceGuard {
     uint64_t last_appended_ = 0;
     int64_t balance_ = 0;  // still to be taken off the ceiling; negative during a job
     int64_t looked_at_ns_ = 0;
-    int64_t gained_at_ns_ = 0;  // when space was last freed, or no writer waited
+    int64_t gained_at_ns_ = 0;     // when space was last freed, or no writer waited
+    int64_t period_began_ns_ = 0;  // of the period in which the writers' speed is measured
+    uint64_t appended_before_period_ = 0;
+    int64_t trims_until_ns_ = 0;
     uint64_t dirty_limit_bytes_ = 0;
     bool has_room_for_checkpoint_ = true;
     bool is_short_ = false;

@@ -94,6 +94,18 @@ TEST(SpaceGuard, AFastWriterWaitsAtTheBound) {
     EXPECT_EQ(space.store.contents(), space.model);
 }
 
+TEST(SpaceGuard, ASlowWriterGetsNoSlack) {
+    Space space;
+    for (int second = 0; second < 400; ++second) {
+        ASSERT_TRUE(space.put("key", std::string(400, '.')));
+        ASSERT_TRUE(second % 40 != 0 || space.put("stays" + std::to_string(second), "v"));
+        space.clock.advance_ms(900);
+        for (int step = 0; step < 10; ++step) space.maintain();
+        ASSERT_LE(space.store.set().total_bytes(), kLimits.segment_bytes * 3 / 2) << second;
+    }
+    EXPECT_EQ(space.store.contents(), space.model);
+}
+
 TEST(SpaceGuard, ABoundThatFallsDoesNotStopWriters) {
     Space space;
     for (int i = 0; i < 300; ++i) ASSERT_TRUE(space.put("key" + std::to_string(i), value_of(i)));
