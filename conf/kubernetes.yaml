@@ -96,7 +96,6 @@ spec:
               # are written as \xNN, since they may contain quotes or blanks.
               escaped() { printf %s "$1" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g'; }
               : "${REDISCLI_AUTH:?is empty}" "${CLUSTER_SECRET:?is empty}"
-              # For a cache or a job queue, add --early-reaping yes (docs/cluster/tombstones.md).
               exec torc-server --dir /data --maxmemory 3gb --io-threads 2 --cluster-enabled yes \
                 --cluster-seeds torc-0.torc-nodes:16379,torc-1.torc-nodes:16379,torc-2.torc-nodes:16379 \
                 --cluster-announce-ip "$POD_IP" --cluster-announce-hostname "$HOSTNAME.torc-nodes" \

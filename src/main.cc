@@ -1,11 +1,14 @@
 // torc-server: arguments as redis-server takes them.
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <cstdio>
+#include <filesystem>
 #include <string>
 #include <vector>
 
 #include "base/config/config.h"
+#include "base/exit_code.h"
 #include "base/io/log.h"
 #include "base/memory/allocator.h"
 #include "base/version.h"
@@ -40,6 +43,13 @@ int complain(const std::string& message) {
     return 1;
 }
 
+/// Returns only if it fails.
+void start_again(char** argv) {
+    std::error_code error;
+    const std::filesystem::path program = std::filesystem::read_symlink("/proc/self/exe", error);
+    if (!error) execv(program.c_str(), argv);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -61,8 +71,9 @@ int main(int argc, char** argv) {
 
     torc::Config config;
     if (auto loaded = config.load(arguments); !loaded) return complain(loaded.error().message);
+    const bool is_supervised = torc::ServiceManager(config.text("supervised")).listens();
     // A service manager takes the end of the process that it started for the end of the service.
-    if (config.text("daemonize") == "yes" && !torc::ServiceManager(config.text("supervised")).listens()) {
+    if (config.text("daemonize") == "yes" && !is_supervised) {
         if (auto done = torc::daemonize(); !done) return complain(done.error().message);
     }
     const auto level = torc::log_level_named(config.text("loglevel")).value_or(torc::LogLevel::notice);
@@ -80,5 +91,8 @@ int main(int argc, char** argv) {
         }
     }
     torc::close_log();
+    // Standard input can't be read twice, and a service manager has been told that this process is stopping.
+    const bool has_read_input = !arguments.empty() && arguments.back() == "-";
+    if (exit_code == torc::kRestartExitCode && !has_read_input && !is_supervised) start_again(argv);
     return exit_code;
 }

@@ -6,6 +6,7 @@
 #include "cluster/gossip/member_facts.h"
 #include "cluster/gossip/membership_message.h"
 #include "cluster/wire/scan_cursor.h"
+#include "control/ring/succession.h"
 
 namespace torc {
 namespace {
@@ -111,7 +112,7 @@ void ControlPlane::start(BusDialer& dialer, WorkerHost& host) {
 
 void ControlPlane::begin() {
     begun_ = true;
-    if (state_.ring().cluster_id == 0 && state_.settings.seeds.empty()) (void)joiner_.found_cluster();
+    joiner_.found_if_alone();
     // Before anything is said: facts without unsettled shards would make others leave deciding to this node.
     refresh_facts();
     for (const auto& [peer, links] : state_.links.all()) state_.membership.on_contact(peer, state_.now());
@@ -238,6 +239,7 @@ void ControlPlane::on_tick() {
         next_snapshot_ms_ = ms + kSnapshotMs;
         request_keys();
         note_foreign_data();
+        for (const NodeId id : succeeded_nodes(state_)) forget(id);
         refresh_snapshot();
     }
     if (!cluster_.gathered()) gather();

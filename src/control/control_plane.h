@@ -68,6 +68,7 @@ class ControlPlane final : public BusControl, public BusUser {
     /// Steps the cluster time to the median of the machines' clocks.
     void sync_clock() { submit([this] { clock_sync_.accept_reference(); }); }
     bool has_cluster_time() const { return clock_sync_.is_set(); }
+    bool is_displaced() const { return joiner_.is_displaced(); }
     void drain() { submit([this] { driver_.drain(); }); }
     /// Hands all shards over. The control thread calls `stop` when nothing is in flight, or after the
     /// timeout.

@@ -505,11 +505,12 @@ Result<void> Node::open_cluster() {
     // First, for it changes nothing: with an identity the directory is a cluster node's for good.
     auto settings = cluster_settings(config);
     if (!settings) return fail(settings.error());
+    if (auto chosen = choose_reaping_default(environment.disk, config); !chosen) return chosen;
     Rng entropy(environment.random_seed);
     const auto identity = open_node_identity(environment.disk, directory, entropy.next());
     if (!identity) return fail(identity.error());
     settings->self.id = identity->node;
-    settings->comes_back = environment.disk.exists(former_self_path(directory, settings->replaces));
+    settings->comes_back = has_former_self(environment.disk, directory);
     settings->random_seed = entropy.next();
     parts_->cluster_data_is_new = identity->starts == 1;
     core_->cluster =
@@ -545,7 +546,8 @@ Result<void> Node::open_cluster() {
     core_->control = std::make_unique<ControlPlane>(*core_->cluster, environment.disk, environment.clock,
                                                     std::move(*settings));
     keep_applied(config, {"early-reaping", "tombstone-limit"}, [this] {
-        core_->cluster->rounds->take_part(core_->config.text("early-reaping") == "yes");
+        const std::string early_reaping = core_->config.text("early-reaping");
+        core_->cluster->rounds->take_part(early_reaping != "no", early_reaping == "auto");
         core_->control->set_tombstone_limit(std::stoll(core_->config.text("tombstone-limit")));
     });
     if (auto opened = core_->control->open(); !opened) return opened;

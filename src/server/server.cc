@@ -494,6 +494,7 @@ int Server::stop() {
         return 1;
     }
     if (follower_ && node_->has_kept_all()) follower_->keep_position();
+    if (const int code = node_->core().exit_code.load(); code != 0) return code;
     log_notice("Torc is now ready to exit, bye bye...");
     if (BusGreeting::waits_for_a_name()) leave();
     return 0;

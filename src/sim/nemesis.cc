@@ -6,6 +6,8 @@
 
 #include "control/control_plane.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
+#include "node/leaderless/cleanup/former_self.h"
+#include "node/local/core/node_core.h"
 #include "node/local/core/node_core.h"
 #include "sim/sim_units.h"
 
@@ -23,6 +25,16 @@ constexpr int64_t kPauseLimitUs = 500 * kMs;  // invariant 3
 constexpr int64_t kLongestStageUs = 20'000'000;
 /// One disk is bad at a time, and four classes need one.
 constexpr int64_t kLongestFaultUs = 600'000;
+
+bool is_marked_outdated(const SimMachine& machine) {
+    return machine.disk->exists(outdated_mark_path(machine.data, machine.id));
+}
+
+bool needs_new_id(const SimMachine& machine) {
+    if (machine.gone || machine.process == nullptr) return !machine.gone && is_marked_outdated(machine);
+    const ReapingRounds& rounds = *machine.process->cluster().rounds;
+    return rounds.is_automatic() ? machine.process->node().core().exit_code != 0 : rounds.is_behind();
+}
 
 }  // namespace
 
@@ -113,6 +125,7 @@ std::vector<unsigned> Nemesis::members() const {
 void Nemesis::restart(unsigned machine) {
     // Another fault's end may have done it.
     if (cluster_.machine(machine).process != nullptr || cluster_.machine(machine).gone) return;
+    if (is_marked_outdated(cluster_.machine(machine))) return;  // replace_who_is_behind() starts it
     (void)cluster_.start(machine);
 }
 
@@ -670,11 +683,12 @@ bool Nemesis::step_reaping() {
     return true;
 }
 
-/// Does what the node's last log line tells its operator to do.
+/// Starts a node that has stopped because of its old data under a new id, as the node or its operator would.
 void Nemesis::replace_who_is_behind() {
     const std::vector<unsigned> ring = members();
-    for (const unsigned at : ring) {
-        if (ring.size() < 3 || !cluster_.machine(at).process->cluster().rounds->is_behind()) continue;
+    for (unsigned at = 0; at < cluster_.size(); ++at) {
+        const auto others = std::ssize(ring) - std::ranges::count(ring, at);
+        if (others < 2 || !needs_new_id(cluster_.machine(at))) continue;
         cluster_.say(fmt::format("machine {} is behind", at));
         std::erase(draining_, at);
         replace(at, ring);

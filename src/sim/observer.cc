@@ -497,7 +497,7 @@ void Observer::forget_reaped(Watched& key, unsigned machine) {
     if (std::ranges::find(owners, cluster.self) == owners.end()) return;
     const CopyRecord& gone = copy(key, machine);
     std::erase_if(key.acknowledged, [&](const Acknowledged& write) { return gone.ever_covered(write.dot); });
-    if (!cluster.rounds->in_use() || !gone.was_tombstone()) return;
+    if (cluster.rounds->fence() == 0 || !gone.was_tombstone()) return;
     key.reaped.join(gone.context());
     key.fence = std::max(key.fence, cluster.rounds->fence());
 }

@@ -4,6 +4,7 @@
 
 #include "base/random/thread_rng.h"
 #include "control/control_plane.h"
+#include "keyspace/cluster_state/reaping_rounds.h"
 #include "node/local/core/node_core.h"
 #include "sim/group_health.h"
 
@@ -130,6 +131,7 @@ Result<void> SimCluster::start(unsigned index) {
         return started;
     }
     machine.id = machine.process->identity().id;
+    if (options_.reaps_eagerly) machine.process->cluster().rounds->auto_threshold_bytes = 0;
     if (options_.varies_paging) {
         constexpr std::array<uint64_t, 4> kLeastPaged = {0, 0, 200, 2048};  // always, from a few elements on, seldom
         ClusterCore& core = machine.process->cluster();

@@ -56,7 +56,8 @@ class SimCluster {
         /// That run commands, of each node. With several, links are dialled again as slowly as by the server.
         unsigned threads = 1;
         bool one_coordinator = false;  // of a ring in which every node holds everything
-        bool early_reaping = false;
+        bool early_reaping = false;    // `yes` instead of the default
+        bool reaps_eagerly = false;    // the default purges early however few tombstones there are
         /// Each start of a node decides anew whether it keeps even small collections in pages.
         bool varies_paging = true;
         /// is_quiet() also requires healthy consensus groups (sim/group_health.h).

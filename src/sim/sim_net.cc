@@ -144,7 +144,7 @@ void SimNet::connect(SimLoop& from, const Endpoint& to, NodeId expected, std::fu
         return events_.after(1000, [ended] { ended(false); });
     const auto there = static_cast<unsigned>(target);
     const int64_t us = delay_us(here, there) + delay_us(there, here);
-    events_.after(us, [this, alive = from.lives(), here, there, lane, expected, ended = std::move(ended)] {
+    events_.after(us, [this, alive = from.lives(), here, there, to, lane, expected, ended = std::move(ended)] {
         if (alive.expired()) return;  // a process that is started meanwhile didn't dial
         SimStation* const dialler = station(here);
         SimStation* const acceptor = station(there);
@@ -153,6 +153,9 @@ void SimNet::connect(SimLoop& from, const Endpoint& to, NodeId expected, std::fu
         const BusIdentity ours = dialler->identity(), theirs = acceptor->identity();
         const bool strangers =
             ours.cluster_id != 0 && theirs.cluster_id != 0 && ours.cluster_id != theirs.cluster_id;
+        // As server/bus/bus_dialer.cc does when another node answers at a member's address.
+        if (lane == kControlLane && expected != 0 && theirs.id != expected && strangers)
+            dialler->loop(lane).dial_stranger(theirs.id, to);
         if (ours.secret != theirs.secret || theirs.id == ours.id || (lane != 0 && strangers) ||
             (expected != 0 && theirs.id != expected))
             return ended(false);
@@ -360,6 +363,10 @@ void SimLoop::redial_now(NodeId peer) {
 
 void SimLoop::dial(const Endpoint& bus) {
     net_.connect(*this, bus, 0, [](bool) {});
+}
+
+void SimLoop::dial_stranger(NodeId peer, const Endpoint& bus) {
+    if (!kept_.contains(peer) && !dials(peer)) dial(bus);
 }
 
 void SimLoop::redial(NodeId peer) {

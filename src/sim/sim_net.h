@@ -151,6 +151,7 @@ class SimLoop final : public WorkerHost, public BusDialer, private BusUser {
     void drop_link(NodeId peer) override;
     void redial_now(NodeId peer) override;
     void dial(const Endpoint& bus) override;
+    void dial_stranger(NodeId peer, const Endpoint& bus);
 
     /// The loop stood still for long: all links go down (server/bus/loop_bus.h).
     void reset_all();

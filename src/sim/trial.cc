@@ -28,7 +28,8 @@ constexpr size_t kMostSiblings = 40;
 class Extras {
   public:
     explicit Extras(const TrialOptions& options) : rng_(options.seed * 104729 + 7) {
-        early_reaping = options.early_reaping || (!options.plain && options.seed % 5 == 3);
+        reaps_eagerly = !options.early_reaping && !options.plain && options.seed % 5 == 0;
+        early_reaping = options.early_reaping || reaps_eagerly || (!options.plain && options.seed % 5 == 3);
         workload.deletes_once = early_reaping;
         if (options.plain || rng_.one_in(4)) return;
         workload.once_clients = 1;
@@ -51,6 +52,7 @@ class Extras {
 
     Workload::Options workload;
     bool early_reaping = false;
+    bool reaps_eagerly = false;  // by the default setting, without its threshold
     bool more_faults = false;
     bool sloppy_quorum = true;
     unsigned datacenters = 1;
@@ -75,7 +77,8 @@ class Trial {
           short_horizon_(rng_.one_in(3) && !extras_.early_reaping),
           cluster_({options.seed, always_sync_, short_horizon_ ? 3 : 86400, options.verbose,
                     extras_.datacenters, extras_.sloppy_quorum, extras_.little_memory, extras_.fewer_copies, 4,
-                    extras_.threads, extras_.one_coordinator, extras_.early_reaping}),
+                    extras_.threads, extras_.one_coordinator, extras_.early_reaping && !extras_.reaps_eagerly,
+                    extras_.reaps_eagerly}),
           workload_(cluster_, extras_.workload, rng_.next()),
           nemesis_(cluster_, workload_.calm,
                    {.always_sync = always_sync_,

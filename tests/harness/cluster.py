@@ -170,6 +170,8 @@ def check_equal(cluster, seconds=60):
     """Repairs, and compares the hash trees' roots that all owners of each shard report."""
     for node in cluster.nodes:  # after a long run tombstones would go between one node's report and the next one's
         node.call("CONFIG", "SET", "tombstone-horizon", 30 * 86400)
+        if node.call("CONFIG", "GET", "early-reaping")[1:] == [b"auto"]:
+            node.call("CONFIG", "SET", "early-reaping", "no")
     deadline = time.monotonic() + seconds
     while True:
         roots = {}

@@ -199,6 +199,7 @@ torc_test(FULL NAME compat.sentinel_clients_all LABELS compat TIMEOUT 900 COMMAN
 torc_test(NAME process.monitoring LABELS process TIMEOUT 400 COMMAND ${python} ${here}/operations/monitoring_test.py ${server})
 torc_test(NAME process.doctor LABELS process TIMEOUT 300 COMMAND ${python} ${here}/operations/doctor_test.py ${server} ${tool})
 torc_test(FULL NAME process.admin_commands LABELS process TIMEOUT 300 COMMAND ${python} ${here}/operations/admin_commands_test.py ${server})
+torc_test(FULL NAME process.lost_directory LABELS process TIMEOUT 400 COMMAND ${python} ${here}/operations/lost_directory_test.py ${server})
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND ${python} ${here}/operations/package_test.py ${CMAKE_BINARY_DIR})
 torc_test(FULL NAME process.profiled_package LABELS process TIMEOUT 5400 COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && scripts/package && ${python} tests/integration/operations/package_test.py \"$PWD/build/profiled\"")
 torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND ${python} ${here}/operations/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
@@ -225,4 +226,5 @@ set(bench_cluster ${python} ${CMAKE_SOURCE_DIR}/bench/cluster --smoke --torc ${s
 torc_test(FULL NAME process.bench_cluster_cost LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections cpu,rebalance,memory,lasting)
 torc_test(FULL NAME process.bench_linearizable LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections linearizable)
 torc_test(FULL NAME process.bench_cluster_faults LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections detection,failover,repair,start,queue --queues list,stream)
+torc_test(FULL NAME process.bench_steady LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/steady queue --torc ${server} --seconds 6)
 torc_test(FULL NAME process.bench_backup LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/backup --smoke ${server} ${tool} $<TARGET_FILE:bench-load>)

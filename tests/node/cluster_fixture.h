@@ -84,6 +84,9 @@ class ClusterFixture : public NodeFixture {
     /// A node whose ring the test makes.
     void start_node(std::vector<std::string> directives = {}, size_t worker_count = 1) {
         directives.insert(directives.end(), {"--cluster-enabled", "yes", "--cluster-seeds", "127.0.0.1:1"});
+        // The peers that tests play know no GC epochs.
+        if (std::ranges::count(directives, "--early-reaping") == 0)
+            directives.insert(directives.end(), {"--early-reaping", "no"});
         start(std::move(directives), worker_count);
         dialers.clear();
         for (const auto& host : hosts) {

@@ -29,6 +29,7 @@ constexpr auto kSiblingPolicies = numbered(kSiblingPolicyNames);
 // The words stand in the order in which Redis' error messages list them.
 constexpr Choice kKeyspaceScopes[] = {{"cluster", static_cast<int>(KeyspaceScope::cluster)},
                                       {"node", static_cast<int>(KeyspaceScope::node)}};
+constexpr Choice kEarlyReaping[] = {{"no", 0}, {"yes", 1}, {"auto", 2}};
 constexpr Choice kCoordinators[] = {{"all", 0}, {"one", 1}, {"auto", 2}};
 constexpr Choice kTableChoices[] = {{"no", 0}, {"yes", 1}, {"eager", 2}};
 constexpr Choice kAppendFsync[] = {{"everysec", static_cast<int>(AppendFsync::everysec)},
@@ -341,7 +342,7 @@ constexpr Directive kDirectives[] = {
     key_policies("key-policy", ""),
     integer("cluster-request-timeout", "2000", 10, 600000).live(&LiveSettings::cluster_request_timeout_ms),
     integer("tombstone-horizon", "3600", 1, kMaxInt).live(&LiveSettings::tombstone_horizon_seconds),
-    yes_no("early-reaping", "no"),
+    choice("early-reaping", "auto", kEarlyReaping),
     memory("tombstone-limit", "1073741824", 0, kMax),
     memory("hint-limit", "1073741824", 0, kMax).live(&LiveSettings::hint_limit_bytes),
     memory("transfer-rate", "67108864", 65536, kMax).live(&LiveSettings::transfer_bytes_per_second),

@@ -48,6 +48,7 @@ class BusHandshake {
 
     State state() const { return state_; }
     /// Once done: who it is, and the version to speak. peer().lane is the link's lane at both ends.
+    /// After a refusal as a stranger: who it claims to be.
     const BusHello& peer() const { return peer_; }
     uint16_t version() const { return version_; }
     /// Once failed: why. `refused_by_peer`: the peer told us so.

@@ -24,7 +24,7 @@ struct ControlSettings {
     std::vector<Endpoint> seeds;
     std::string secret;
     NodeId replaces = 0;
-    bool comes_back = false;  // `replaces` was its own id: it joins if that is no member any more
+    bool comes_back = false;  // it has set its former self aside, and joins if `replaces` is no member
     Endpoint bus;             // as announced; an empty host: as others see us
     Endpoint client;
     std::string hostname;

@@ -7,6 +7,7 @@
 #include "base/io/log.h"
 #include "cluster/wire/wire.h"
 #include "control/levels/joint_move.h"
+#include "control/ring/succession.h"
 
 namespace torc {
 namespace {
@@ -20,6 +21,9 @@ constexpr int64_t kRefusalLastsMs = 5000;
 constexpr uint64_t kSeeksBeforeWarning = 10, kSeeksPerWarning = 120;
 constexpr int64_t kMeetMs = 30'000, kMeetAgainMs = 1000;
 constexpr size_t kMaxMeetings = 256;
+constexpr uint16_t kBusVersionComeBack = 8, kBusVersionSuccession = 10;
+/// For this long, an empty founder's new keys are taken for writes that were meant for its former cluster.
+constexpr int64_t kRecallWithKeysMs = 30'000;
 
 /// Can a node whose address shows as `shown` be the one that is to be met at `host`? An address is compared,
 /// a name may be anybody's.
@@ -35,9 +39,18 @@ void RingJoiner::on_tick() {
     if (state_.now_ms() < next_seek_ms_) return;
     next_seek_ms_ = state_.now_ms() + kSeekMs;
     seek_ring();
+    recall_founders();
+    check_displacement();
 }
 
 // ---- founding
+
+void RingJoiner::found_if_alone() {
+    if (state_.ring().cluster_id != 0 || !state_.settings.seeds.empty()) return;
+    if (state_.settings.comes_back && !state_.membership.members().empty()) return;
+    if (cluster_.is_empty()) recall_with_keys_until_ms_ = state_.now_ms() + kRecallWithKeysMs;
+    (void)found_cluster();
+}
 
 Result<void> RingJoiner::found_cluster() {
     const auto founded =
@@ -136,6 +149,8 @@ void RingJoiner::on_request(NodeId from, std::string_view payload) {
         case RequestKind::meet:
             state_.membership.welcome(from);
             return on_meet_request(from, their_cluster, their_members, terms);
+        case RequestKind::recall:
+            return on_recall(from, their_cluster, node, terms);
         case RequestKind::join:
         case RequestKind::come_back:
         case RequestKind::replace: {
@@ -168,13 +183,7 @@ void RingJoiner::on_meet_request(NodeId from, uint64_t their_cluster, uint64_t t
                             state_.links.version(from) < kBusVersionLinearizable;
     const bool is_our_turn = goes_by_id ? cluster_.self > from : theirs.has_linearizable_ring;
     if (we_can_go && (!they_can_come || is_our_turn)) {
-        // Their ring takes us in; what we hold comes along.
-        if (!state_.keeper.dissolve()) return;
-        log_notice("Node {} asks this one to join its cluster {:016x}", node_name(from), their_cluster);
-        // While each had a ring of its own neither listened to the other's gossip.
-        announce_ring_();
-        state_.membership.on_contact(from, state_.now());
-        next_seek_ms_ = 0;
+        leave_ring_for(from, their_cluster);
     } else if (they_can_come) {
         send_request(from, RequestKind::meet, 0);
     } else if (!alone && their_members > 1) {
@@ -184,6 +193,16 @@ void RingJoiner::on_meet_request(NodeId from, uint64_t their_cluster, uint64_t t
         state_.keeper.note_once("a node that holds keys can't join a cluster with linearizable keys: node " +
                                 node_name(from) + " was refused");
     }
+}
+
+/// Gives up a ring of one, to join the peer's with all keys.
+void RingJoiner::leave_ring_for(NodeId peer, uint64_t their_cluster) {
+    if (!state_.keeper.dissolve()) return;
+    log_notice("Node {} asks this one to join its cluster {:016x}", node_name(peer), their_cluster);
+    // While each had a ring of its own neither listened to the other's gossip.
+    announce_ring_();
+    state_.membership.on_contact(peer, state_.now());
+    next_seek_ms_ = 0;
 }
 
 void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
@@ -199,6 +218,15 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
                                ? "it runs a release that doesn't support linearizable keys"
                                : obstacle_to_joining(terms, ring.linearizable);
     if (obstacle.empty()) obstacle = obstacle_to_moving(cluster_, state_.now_ms());
+    const NodeId predecessor = predecessor_of(state_.membership.find(joiner)->facts, state_, cluster_);
+    // A member that the operator has named comes first.
+    if (obstacle.empty() && predecessor != 0 && ring.member(step.node) == nullptr) {
+        if (ring.member(cluster_.self) == nullptr)
+            return;  // a refusal would keep the node from asking a member
+        step.kind = RingStep::Kind::replace;
+        step.node = predecessor;
+        obstacle = obstacle_to_succession(predecessor, state_, cluster_);
+    }
     if (!obstacle.empty()) {
         state_.keeper.note_once(fmt::format("Node {} can't join: {}", node_name(joiner), obstacle));
         return state_.links.send(joiner, ControlFrame::join_refusal, obstacle);
@@ -280,6 +308,21 @@ void RingJoiner::seek_ring() {
     // Another member may not know the reason for a refusal, and would begin a move that is aborted again.
     if (state_.now_ms() - refused_at_ms_ < kRefusalLastsMs && std::ranges::count(asked, refused_by_) != 0)
         to = refused_by_;
+    ask_to_join(to);
+}
+
+void RingJoiner::ask_to_join(NodeId to) {
+    const uint16_t version = state_.links.version(to);
+    // An older member doesn't look for this node's predecessor, so the request names it.
+    if (state_.settings.replaces == 0 && version >= kBusVersionComeBack && version < kBusVersionSuccession) {
+        const Member* latest = nullptr;
+        for (const Member* member : state_.membership.members())
+            if (have_same_address(member->facts, state_.membership.self()) &&
+                (latest == nullptr || member->facts.ring_epoch > latest->facts.ring_epoch))
+                latest = member;
+        if (latest != nullptr && latest->liveness < Liveness::down) return;
+        if (latest != nullptr) return send_request(to, RequestKind::come_back, latest->facts.id);
+    }
     const RequestKind kind = state_.settings.replaces != 0 ? RequestKind::replace : RequestKind::join;
     send_request(to, state_.settings.comes_back ? RequestKind::come_back : kind, state_.settings.replaces);
 }
@@ -294,6 +337,50 @@ bool RingJoiner::restart_aborted_join() {
     state_.keeper.note("The move that was adding this node was aborted; asking to join again");
     next_seek_ms_ = 0;
     return true;
+}
+
+// ---- nodes at the address of a member
+
+/// A node without seeds that has lost its directory founds a cluster of its own, and so isn't heard in
+/// gossip. The dialer links to it, since it answers in a member's place.
+void RingJoiner::recall_founders() {
+    const RingState& ring = state_.ring();
+    if (ring.member(cluster_.self) == nullptr) return;
+    for (const auto& [peer, links] : state_.links.all()) {
+        if (links.dialled == nullptr || links.dialled->version() < kBusVersionSuccession || shares_ring(peer))
+            continue;
+        for (const RingMember& member : ring.members) {
+            const Member* const known = state_.membership.find(member.id);
+            if (known != nullptr && !state_.links.has(member.id) &&
+                may_be_reached_at(links.dialled->peer_host(), known->facts.bus.host))
+                send_request(peer, RequestKind::recall, known->facts.bus.port);
+        }
+    }
+}
+
+void RingJoiner::on_recall(NodeId from, uint64_t their_cluster, uint64_t bus_port,
+                           const AdmissionTerms& theirs) {
+    const RingState& ring = state_.ring();
+    if (ring.cluster_id == 0 || ring.cluster_id == their_cluster || bus_port != state_.settings.bus.port)
+        return;
+    // Other keys, such as those of a backup, may have been deleted in that cluster.
+    const bool may_bring_keys = state_.now_ms() < recall_with_keys_until_ms_ && !theirs.has_linearizable_ring;
+    if (ring.members.size() == 1 && (may_bring_keys || !terms_for(from).has_own_keys))
+        return leave_ring_for(from, their_cluster);
+    state_.keeper.note_once(
+        fmt::format("This node has the address of a member of cluster {:016x}, but serves a cluster of its "
+                    "own. To replace that "
+                    "member, start it with cluster-seeds and an empty directory",
+                    their_cluster));
+}
+
+/// A node that was removed by force may hold the writes of a whole side of a partition, so it is left alone.
+void RingJoiner::check_displacement() {
+    const RingState& ring = state_.ring();
+    const bool has_left =
+        ring.member(cluster_.self) == nullptr && !std::ranges::binary_search(ring.barred, cluster_.self);
+    const NodeId predecessor = has_left ? predecessor_of(state_.membership.self(), state_, cluster_) : 0;
+    is_displaced_ = predecessor != 0 && obstacle_to_succession(predecessor, state_, cluster_).empty();
 }
 
 // ---- meeting

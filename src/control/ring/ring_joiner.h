@@ -1,8 +1,9 @@
 // Gets nodes into a ring. It founds one, asks to join one, answers such requests, and runs CLUSTER MEET.
 //
-// Thread rule: the control thread.
+// Thread rule: the control thread, except is_displaced().
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -29,13 +30,18 @@ class RingJoiner {
     /// Gives the ring up, and returns true, if the ring that was just adopted has aborted this node's join.
     bool restart_aborted_join();
 
-    Result<void> found_cluster();
+    /// True if this node has left the ring, and could replace the member whose address it has if it were
+    /// empty.
+    bool is_displaced() const { return is_displaced_; }
+
+    /// Call it at the start. A node founds a cluster if it has no ring and nobody to ask for one.
+    void found_if_alone();
     /// Says why founding now might make a second cluster; empty if nothing suggests that.
     std::string obstacle_to_founding(bool force) const;
     void meet(const Endpoint& bus);
 
   private:
-    enum class RequestKind : uint8_t { join = 1, replace = 2, meet = 5, come_back = 6 };
+    enum class RequestKind : uint8_t { join = 1, replace = 2, meet = 5, come_back = 6, recall = 7 };
     /// CLUSTER MEET, under way.
     struct Meeting {
         Endpoint bus;
@@ -43,6 +49,7 @@ class RingJoiner {
         int64_t next_ms = 0, until_ms = 0;
     };
 
+    Result<void> found_cluster();
     FounderElection::Peers election_peers() const;
     void tick_election();
     void send_request(NodeId to, RequestKind kind, NodeId node);
@@ -52,6 +59,11 @@ class RingJoiner {
     AdmissionTerms terms_for(NodeId peer) const;
     void dial_seeds();
     void seek_ring();
+    void ask_to_join(NodeId to);
+    void leave_ring_for(NodeId peer, uint64_t their_cluster);
+    void recall_founders();
+    void on_recall(NodeId from, uint64_t their_cluster, uint64_t bus_port, const AdmissionTerms& theirs);
+    void check_displacement();
     bool shares_ring(NodeId peer) const;
     void tend_meetings();
 
@@ -65,6 +77,8 @@ class RingJoiner {
     NodeId refused_by_ = 0;  // the node that last refused to let this one join, and when
     int64_t refused_at_ms_ = 0;
     int64_t next_seek_ms_ = 0;
+    int64_t recall_with_keys_until_ms_ = 0;
+    std::atomic<bool> is_displaced_{false};
 };
 
 }  // namespace torc

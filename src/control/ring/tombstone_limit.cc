@@ -17,7 +17,7 @@ std::optional<TombstoneLimit::Excess> TombstoneLimit::look() {
         const Peer* const peer = topology->peer(member.id);
         if (member.id == cluster_.self || (peer != nullptr && peer->usable())) continue;
         if (ring.move && (ring.move->subject == member.id || ring.move->replaced == member.id)) continue;
-        const int64_t bytes = tombstone_bytes();
+        const int64_t bytes = cluster_.tombstone_bytes();
         const auto known = before.find(member.id);
         const int64_t minimum = known == before.end() ? bytes : std::min(known->second, bytes);
         min_bytes_[member.id] = minimum;
@@ -27,15 +27,9 @@ std::optional<TombstoneLimit::Excess> TombstoneLimit::look() {
     return excess;
 }
 
-int64_t TombstoneLimit::tombstone_bytes() const {
-    int64_t bytes = 0;
-    for (const ShardCells& shard : cluster_.cells)
-        bytes += shard.tombstone_bytes.load(std::memory_order_relaxed);
-    return bytes;
-}
-
 std::string_view TombstoneLimit::obstacle(const Topology& topology, const RingMember& absent) const {
     const RingState& ring = topology.ring->state();
+    if (cluster_.rounds->is_automatic()) return "early-reaping auto removes no member";
     if (ring.move) return "a ring change is in progress";
     if (std::ranges::count(ring.members, absent.datacenter, &RingMember::datacenter) < 3)
         return "its datacenter has fewer than three members";

@@ -33,7 +33,6 @@ class TombstoneLimit {
     std::optional<Excess> look();
 
   private:
-    int64_t tombstone_bytes() const;
     std::string_view obstacle(const Topology& topology, const RingMember& absent) const;
 
     const ClusterCore& cluster_;

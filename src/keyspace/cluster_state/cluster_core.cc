@@ -50,6 +50,12 @@ bool ClusterCore::is_empty() const {
     return std::ranges::all_of(cells, [](const ShardCells& shard) { return shard.bytes.load() == 0; });
 }
 
+int64_t ClusterCore::tombstone_bytes() const {
+    int64_t bytes = 0;
+    for (const ShardCells& shard : cells) bytes += shard.tombstone_bytes.load(std::memory_order_relaxed);
+    return bytes;
+}
+
 std::shared_ptr<const Topology> ClusterCore::topology() const {
     std::lock_guard guard(mutex_);
     return topology_;

@@ -211,6 +211,8 @@ class ClusterCore {
 
     /// Has this node no cell at all?
     bool is_empty() const;
+    /// Adds up all shards.
+    int64_t tombstone_bytes() const;
 
     // ---- topology
     std::shared_ptr<const Topology> topology() const;

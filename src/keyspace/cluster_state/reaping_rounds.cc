@@ -51,6 +51,7 @@ void ReapingRounds::adopt(const RingState& ring, bool is_empty) {
     if (ring.cluster_id == 0) return;  // a node whose join was aborted keeps what it was sent
     // The rounds of another cluster, or of the losing side of a fork, don't count.
     const bool continues = ring.cluster_id == cluster_id_ && std::ranges::includes(ring.barred, barred_);
+    brings_keys_ = ring.move && ring.move->subject == self_ && (brings_keys() || (!continues && !is_empty));
     if (!continues) reached_ = fence_ = opened_at_ = 0;
     if (continues ? enters && is_empty : is_member) reached_ = std::max(reached(), round_zero(ring.epoch));
     cluster_id_ = continues || is_member ? ring.cluster_id : 0;
@@ -63,9 +64,10 @@ void ReapingRounds::pass_fence_if_nothing_merges() {
     if (ring_.linearizable.covers_all() && !ring_.level_switch) reached_ = std::max(reached(), fence());
 }
 
-void ReapingRounds::take_part(bool takes_part) {
+void ReapingRounds::take_part(bool takes_part, bool is_automatic) {
     const std::lock_guard guard(mutex_);
     takes_part_ = takes_part;
+    is_automatic_ = is_automatic;
     if (takes_part) in_use_ = true;
 }
 
@@ -93,6 +95,12 @@ void ReapingRounds::hear_fence(NodeId from, Round heard) {
 bool ReapingRounds::is_behind() const {
     const std::lock_guard guard(mutex_);
     return reached() < fence() && ring_.member(self_) != nullptr;
+}
+
+bool ReapingRounds::is_current(NodeId member) const {
+    const std::lock_guard guard(mutex_);
+    const auto other = others_.find(member);
+    return other != others_.end() && other->second.reached >= fence();
 }
 
 // ---- going through rounds

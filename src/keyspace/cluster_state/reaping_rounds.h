@@ -66,7 +66,11 @@ class ReapingRounds {
     /// Call this before any thread uses the ring. It does nothing before open().
     void see(const RingState& ring, bool is_empty);
     /// `early-reaping`. Rounds go on while all members take part.
-    void take_part(bool takes_part);
+    void take_part(bool takes_part, bool is_automatic = false);
+    /// Under `auto` the node asks for rounds only above `auto_threshold_bytes`, and removes no member.
+    bool is_automatic() const { return is_automatic_.load(); }
+    /// In bytes of this node's tombstones: about 15,000 of them. Set it before the node serves.
+    int64_t auto_threshold_bytes = 1 << 20;
     /// True if rounds would go on after that member has left the ring.
     bool takes_part_with_all_but(NodeId absent) const;
     /// True once this node has taken part or heard of a fence. Until then it sends and saves nothing.
@@ -78,6 +82,10 @@ class ReapingRounds {
     void hear_fence(NodeId from, Round fence);
     /// This node is a member, and may hold values whose deletion the others have forgotten.
     bool is_behind() const;
+    /// True if that member has reported, under this ring, a round that passes the fence.
+    bool is_current(NodeId member) const;
+    /// True while this node is joining with cells that it had outside this cluster.
+    bool brings_keys() const { return brings_keys_.load(); }
 
     // ---- going through rounds
     ProgressMessage progress() const;
@@ -122,7 +130,7 @@ class ReapingRounds {
     const NodeId self_;
     const uint64_t actor_;
     mutable std::mutex mutex_;  // also guards changes to the atomics
-    std::atomic<bool> in_use_{false};
+    std::atomic<bool> in_use_{false}, is_automatic_{false}, brings_keys_{false};
     std::atomic<Round> reached_{0}, fence_{0};
     bool is_open_ = false, takes_part_ = false;
     RingState ring_;

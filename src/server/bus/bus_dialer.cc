@@ -112,6 +112,10 @@ void TcpBusDialer::on_attempt(Target& target, BusGreeting::Outcome outcome) {
     target.greeting = nullptr;
     if (outcome.connection) return take(std::move(*outcome.connection));
     say_failed(target, outcome.failure);
+    // The member may have lost its directory, and founded a cluster of its own.
+    if (lane_ == kControlLane && outcome.stranger != 0 && !targets_.contains(outcome.stranger) &&
+        links_.dialled_to(outcome.stranger) == nullptr)
+        dial(target.bus);
     retry_later(target);
 }
 

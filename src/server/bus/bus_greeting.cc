@@ -260,6 +260,10 @@ void BusGreeting::fail(std::string failure, BusRefusal refusal) {
     Outcome outcome;
     outcome.failure = std::move(failure);
     outcome.refusal = refusal;
+    if (refusal == BusRefusal::stranger) {
+        const BusHello& peer = handshake_->peer();
+        if (peer.cluster_id != 0 && peer.cluster_id != identity_().cluster_id) outcome.stranger = peer.node;
+    }
     finish(std::move(outcome));
 }
 

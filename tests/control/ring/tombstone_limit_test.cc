@@ -75,6 +75,12 @@ TEST_F(TombstoneLimits, AllOthersHaveToReapEarly) {
     EXPECT_THAT(after(0, {2}), HasSubstr("early-reaping"));
 }
 
+TEST_F(TombstoneLimits, TheDefaultRemovesNoMember) {
+    form(3);
+    core->rounds->take_part(true, true);
+    EXPECT_THAT(after(101, {2}), HasSubstr("removes no member"));
+}
+
 TEST_F(TombstoneLimits, NoLastCopyIsWrittenOff) {
     form(2);
     EXPECT_THAT(after(101, {2}), HasSubstr("fewer than three"));

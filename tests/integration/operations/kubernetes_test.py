@@ -172,6 +172,7 @@ class Kubernetes(unittest.TestCase):
         self.wait_ready(*self.pods)
         self.assertEqual({pod.cluster_id() for pod in self.pods}, {founded})
         self.assertEqual(first.pipeline([("STRLEN", f"key:{i}") for i in range(100)]), [10] * 100)
+        wait_for("its former id is gone", lambda: all(len(pod.call("TORC.MEMBERS")) == 3 for pod in self.pods))
 
     def test_a_restarted_pod_is_ready_only_when_it_has_caught_up(self):
         self.found()

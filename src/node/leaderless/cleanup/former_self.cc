@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/io/log.h"
 #include "cluster/paxos/cluster_file.h"
 #include "cluster/paxos/node_identity.h"
@@ -13,12 +15,14 @@
 namespace torc {
 namespace {
 
+constexpr std::string_view kFormerSelfPrefix = "replaced-";
+
 /// Users, functions, the members' addresses and the operator's own files stay.
 bool goes_with_identity(std::string_view name) {
     return name.ends_with(".seg") || name.ends_with(".hint") || name.ends_with(".gone") ||
            name.ends_with(".table") || name == kManifestName || name == kLossMarkName ||
            name == kRingFileName || name == kRoundFileName || name == "cluster-promises" ||
-           name.starts_with("cluster-redo-");
+           name == kOwnKeysMarkName || name.starts_with("cluster-redo-");
 }
 
 bool have_same_bytes(Disk& disk, const std::string& one, const std::string& other) {
@@ -57,7 +61,16 @@ Result<void> move_node(Disk& disk, const std::string& directory, const std::stri
 }  // namespace
 
 std::string former_self_path(const std::string& directory, NodeId id) {
-    return path_in(directory, "replaced-" + node_name(id));
+    return path_in(directory, std::string(kFormerSelfPrefix) + node_name(id));
+}
+
+std::string outdated_mark_path(const std::string& directory, NodeId id) {
+    return path_in(directory, "OUTDATED-" + node_name(id));
+}
+
+bool has_former_self(Disk& disk, const std::string& directory) {
+    return std::ranges::any_of(disk.list(directory).value_or(std::vector<std::string>()),
+                               [](const std::string& name) { return name.starts_with(kFormerSelfPrefix); });
 }
 
 Result<void> set_former_self_aside(Disk& disk, const std::string& directory, NodeId replaces) {
@@ -65,13 +78,17 @@ Result<void> set_former_self_aside(Disk& disk, const std::string& directory, Nod
     const auto self = peek_node_id(disk, directory);
     if (!self) return fail(self.error());
     const std::string aside = former_self_path(directory, *self);
-    const bool has_begun = disk.exists(aside);
+    const std::string mark = outdated_mark_path(directory, *self);
+    const bool is_marked = disk.exists(mark);
+    if (is_marked) replaces = *self;
+    const bool has_begun = is_marked || disk.exists(aside);
     if (has_begun && replaces != *self)
         return fail(ErrorKind::refused,
                     fmt::format("This node's data is being moved to {}: start it with --cluster-replace {}",
                                 aside, node_name(*self)));
     if (replaces != *self || (!has_begun && !disk.exists(path_in(directory, kRoundFileName)))) return {};
     if (auto moved = move_node(disk, directory, aside); !moved) return moved;
+    if (is_marked) (void)disk.remove(mark);  // it names the old id, so it does no harm if it stays
     log_warning("This node starts empty and under a new id. Its old data is kept in {}", aside);
     return {};
 }

@@ -9,6 +9,7 @@
 #include "base/config/config.h"
 #include "base/mutant.h"
 #include "cluster/ring/cell_levels.h"
+#include "control/ring/succession.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/replica_disks.h"
@@ -152,6 +153,19 @@ int64_t Reaper::horizon_ms() const {
     return peers_.local.settings().tombstone_horizon_seconds.load() * 1000;
 }
 
+/// Under `auto`, a few tombstones aren't worth the syncs. An early purge also makes a damaged directory
+/// unusable, so the other members must be able to refill it.
+bool Reaper::wants_early_purge() {
+    if (!cluster_.rounds->is_automatic()) return true;
+    if (const int64_t now = peers_.clock.now_ms(); now - counted_ms_ >= kEarlyMs) {
+        counted_ms_ = now;
+        tombstone_bytes_ = cluster_.tombstone_bytes();
+    }
+    const RingTable& ring = peers_.plans.ring();
+    return tombstone_bytes_ >= cluster_.rounds->auto_threshold_bytes &&
+           (ring.state().members.size() == 1 || can_replace_members(ring, cluster_.placement));
+}
+
 void Reaper::on_timer() {
     const unsigned workers = peers_.local.threads();
     peers_.local.release_locks();
@@ -160,7 +174,7 @@ void Reaper::on_timer() {
     for (auto& [shard, keys] : std::exchange(halves_, {})) ask(shard, std::move(keys));
     round_runner_.on_timer();
     std::erase_if(confirmed_, [this](const Confirmed& confirmed) { return end_wait(confirmed); });
-    const bool early = confirmed_bytes_ < kMostConfirmedBytes && cluster_.rounds->begin_grace();
+    const bool early = confirmed_bytes_ < kMostConfirmedBytes && wants_early_purge() && cluster_.rounds->begin_grace();
     const unsigned most = early ? kMostEarlyAtOnce : kMaxReapsAtOnce;
     for (unsigned n = 0; n < kShardsPerTick && running_ + reading_.size() < most; ++n) {
         if (n == 0 && (!everybody_is_up() || peers_.plans.ring().state().level_switch)) return;

@@ -61,6 +61,7 @@ class Reaper {
     bool everybody_is_up() const;
     bool purges_for_all(ShardId shard) const;
     int64_t horizon_ms() const;
+    bool wants_early_purge();
     void unload_fresh();
     bool take_due(ShardId shard, bool early);
     bool read_on(Batch& batch);
@@ -84,6 +85,7 @@ class Reaper {
     unsigned batches_of_shard_ = 0;  // in a row
     unsigned running_ = 0;
     int64_t unloaded_ms_ = 0;
+    int64_t tombstone_bytes_ = 0, counted_ms_ = 0;  // of the whole node
 };
 
 }  // namespace torc

@@ -4,6 +4,7 @@
 
 #include "base/io/log.h"
 #include "cluster/paxos/cluster_file.h"
+#include "cluster/paxos/node_identity.h"
 #include "cluster/wire/wire.h"
 #include "engine/format/loss_mark.h"
 #include "keyspace/cluster_state/cluster_core.h"
@@ -18,11 +19,20 @@ constexpr Lsn kUnlogged = UINT64_MAX;
 
 }  // namespace
 
+Result<void> choose_reaping_default(Disk& disk, Config& config) {
+    const std::string directory = config.text("dir"), mark = directory + "/cluster-auto-reaping";
+    if (disk.exists(mark)) return {};
+    if (!disk.exists(fmt::format("{}/{}", directory, kNodeFileName))) return replace_file(disk, mark, "");
+    if (!config.was_given("early-reaping")) config.note("early-reaping", "no");
+    return {};
+}
+
 RoundFile::RoundFile(NodeCore& node)
     : node_(node),
       rounds_(*node.cluster->rounds),
       directory_(node.config.text("dir")),
-      trouble_(node.environment.clock) {}
+      trouble_(node.environment.clock),
+      self_replacement_(node) {}
 
 Result<void> RoundFile::open(bool has_gaps) {
     auto notes = load();
@@ -35,23 +45,24 @@ Result<void> RoundFile::open(bool has_gaps) {
     if ((has_gaps || is_marked) && *notes && (*notes)->fence != 0) (*notes)->reached = 0;
     rounds_.open(*notes, node_.cluster->topology()->ring->state(), node_.cluster->is_empty());
     is_replaced_ = disk.exists(fmt::format("{}/{}", directory_, kReplacedMarkName));
-    if (has_to_stop()) return fail(ErrorKind::refused, remedy());
+    if (is_behind() && !rounds_.is_automatic()) return fail(ErrorKind::refused, remedy());
     if (is_marked && rounds_.reached() >= rounds_.fence()) (void)disk.remove(loss_mark);
     // Save at once: a log that was too short will grow, and under a newer ring a directory without the file
     // looks new.
-    step();
+    if (const auto saved = save(); !saved) trouble_.say("early reaping: " + saved.error().message);
     return {};
 }
 
 void RoundFile::step() {
-    const bool is_behind = has_to_stop();
+    const bool was_behind = is_behind();
     if (const auto saved = save(); !saved) trouble_.say("early reaping: " + saved.error().message);
-    if (!is_behind || node_.is_stopping.load()) return;
+    if (!was_behind || rounds_.is_automatic()) return self_replacement_.step(was_behind);
+    if (node_.is_stopping.load()) return;
     log_warning("{}", remedy());
     node_.request_stop();
 }
 
-bool RoundFile::has_to_stop() {
+bool RoundFile::is_behind() {
     if (is_replaced_ && !node_.cluster->topology()->ring->is_member(node_.cluster->self))
         is_replaced_ = !node_.environment.disk.remove(fmt::format("{}/{}", directory_, kReplacedMarkName));
     return !is_replaced_ && rounds_.is_behind();

@@ -116,6 +116,7 @@ struct NodeCore {
     std::atomic<bool> sync_requested{false};  // once, whatever `appendfsync` says (WAITAOF)
     std::atomic<bool> flush_requested{false};
     std::atomic<bool> is_stopping{false};
+    std::atomic<int> exit_code{0};  // after a clean stop
     /// Ends the process, in peace.
     void request_stop() {
         is_stopping.store(true, std::memory_order_relaxed);

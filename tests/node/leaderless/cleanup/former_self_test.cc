@@ -15,6 +15,23 @@ NodeId make_member(Disk& disk) {
     return open_node_identity(disk, "/d", 1).value().node;
 }
 
+TEST(FormerSelf, AMarkSetsOnlyItsOwnNodeAsideWhereverThePowerGoes) {
+    for (uint64_t n = 1, done = 0; done == 0; ++n) {
+        SimDisk disk(n);
+        const NodeId id = make_member(disk);
+        ASSERT_TRUE(replace_file(disk, outdated_mark_path("/d", id), ""));
+        disk.stop_at(disk.operations() + n);
+        done = set_former_self_aside(disk, "/d", 0) ? 1 : 0;
+        disk.power_loss(n);
+        disk.clear_faults();
+        ASSERT_TRUE(set_former_self_aside(disk, "/d", 0)) << n;
+        EXPECT_TRUE(disk.exists(former_self_path("/d", id) + "/1.seg"));
+        EXPECT_NE(open_node_identity(disk, "/d", 2).value().node, id);
+        ASSERT_TRUE(set_former_self_aside(disk, "/d", 0));
+        EXPECT_TRUE(disk.exists("/d/cluster-node"));
+    }
+}
+
 TEST(FormerSelf, IsSetAsideWholeWhereverThePowerGoes) {
     for (uint64_t n = 1, done = 0; done == 0; ++n) {
         SimDisk disk(n);

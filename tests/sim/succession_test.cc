@@ -1,0 +1,184 @@
+// Nodes that return with an empty or an outdated directory, under the default settings.
+#include <gmock/gmock.h>
+
+#include "base/exit_code.h"
+#include "control/control_plane.h"
+#include "keyspace/cluster_state/reaping_rounds.h"
+#include "node/local/core/node_core.h"
+#include "tests/sim/cluster_modes_fixture.h"
+
+namespace torc {
+namespace {
+
+class SuccessionFixture : public ClusterModesFixture {
+  protected:
+    void SetUp() override { ASSERT_EQ(ask(0, "MSET {t}stays old {t}gone old"), "+OK\r\n"); }
+
+    void restart_on(unsigned machine, const std::string& directory) {
+        cluster_.crash(machine);
+        cluster_.machine(machine).data = directory;
+        ASSERT_TRUE(cluster_.start(machine));
+    }
+    NodeCore& node(unsigned machine) { return cluster_.machine(machine).process->node().core(); }
+    bool await(const std::function<bool()>& condition) {
+        for (int step = 0; step < 600 && !condition(); ++step) cluster_.run_for(100 * kMs);
+        return condition();
+    }
+    int await_exit(unsigned machine) {
+        EXPECT_TRUE(await([&] { return node(machine).is_stopping.load(); }));
+        return node(machine).exit_code;
+    }
+    /// The ring and the gossip consist of the running nodes.
+    void await_whole_ring() {
+        std::string why;
+        ASSERT_TRUE(await([&] { return cluster_.is_quiet(&why); })) << why;
+        ASSERT_EQ(ring(0).members.size(), cluster_.size());
+        for (unsigned machine = 0; machine < cluster_.size(); ++machine)
+            EXPECT_TRUE(await([&] { return core(machine).topology()->peers.size() + 1 == cluster_.size(); }));
+    }
+    const ShardCells& cells(unsigned machine) { return core(machine).cells[shard_of(key_slot("t"))]; }
+    void take_snapshot(unsigned machine) {
+        Disk& disk = *cluster_.machine(machine).disk;
+        ASSERT_TRUE(disk.make_directory("/snapshot"));
+        const auto names = disk.list("/data");
+        for (const std::string& name : names.value())
+            if (const auto bytes = read_file(disk, "/data/" + name))
+                (void)replace_file(disk, "/snapshot/" + name, *bytes);
+    }
+    void lower_threshold() {
+        for (unsigned machine = 0; machine < cluster_.size(); ++machine)
+            core(machine).rounds->auto_threshold_bytes = 1;
+    }
+    void delete_and_purge() {
+        lower_threshold();
+        ASSERT_EQ(ask(0, "DEL {t}gone"), ":1\r\n");
+        ASSERT_TRUE(await([&] { return cells(a_).tombstones == 0; }));
+    }
+};
+
+class EmptyNode : public SuccessionFixture {};
+
+TEST_P(EmptyNode, TakesThePlaceAtItsAddress) {
+    const unsigned wiped = b_ == 0 ? c_ : b_;
+    const ShardSet shards = core(0).topology()->ring->owned(cluster_.machine(wiped).id);
+    restart_on(wiped, "/empty");
+    await_whole_ring();
+    EXPECT_EQ(core(0).topology()->ring->owned(cluster_.machine(wiped).id), shards);
+    cluster_.crash(a_);
+    cluster_.run_for(4 * kS);
+    EXPECT_EQ(ask(wiped, "APPEND {t}stays er"), ":5\r\n");
+}
+
+TEST_P(EmptyNode, IsRecalledIfItHasNoSeeds) {
+    restart_on(0, "/empty");
+    await_whole_ring();
+    EXPECT_EQ(ask(0, "GET {t}stays"), bulk("old"));
+}
+
+TEST_P(EmptyNode, IsReplacedInTurnWhenTheOldDirectoryReturns) {
+    restart_on(1, "/empty");
+    await_whole_ring();
+    delete_and_purge();
+    restart_on(1, "/data");
+    ASSERT_EQ(await_exit(1), kRestartExitCode);
+    restart_on(1, "/data");
+    await_whole_ring();
+    EXPECT_EQ(ask(1, "EXISTS {t}gone"), ":0\r\n");
+    EXPECT_EQ(ask(1, "GET {t}stays"), bulk("old"));
+}
+
+TEST_P(EmptyNode, WaitsWhileAnotherReplicaIsEmptyToo) {
+    const uint64_t epoch = ring(a_).epoch;
+    for (const unsigned machine : {b_, c_}) {
+        cluster_.machine(machine).seeds = {SimNet::host_of(a_) + ":" + std::to_string(SimNet::kBusPort)};
+        restart_on(machine, "/empty");
+    }
+    EXPECT_TRUE(await([&] { return node(b_).control->status().last.contains("FORCE-REMOVE"); }));
+    EXPECT_EQ(ring(a_).epoch, epoch);
+    restart_on(c_, "/data");
+    await_whole_ring();
+    EXPECT_EQ(cells(b_).keys, 2);
+}
+
+INSTANTIATE_TEST_SUITE_P(Common, EmptyNode, testing::Values(ClusterMode{false, false, 3}),
+                         testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(OtherModes, EmptyNode,
+                         testing::Values(ClusterMode{false, true, 5}, ClusterMode{true, false, 3},
+                                         ClusterMode{true, true, 5}),
+                         testing::PrintToStringParamName());
+
+class EmptyFounder : public SuccessionFixture {
+  protected:
+    void write_in_isolation() {
+        isolate(0);
+        restart_on(0, "/empty");
+        cluster_.run_for(kS);
+        ASSERT_EQ(ask(0, "SET early v"), "+OK\r\n");
+    }
+};
+
+TEST_P(EmptyFounder, BringsItsFirstWritesAlong) {
+    write_in_isolation();
+    cluster_.net.heal();
+    await_whole_ring();
+    EXPECT_EQ(ask(1, "GET early"), bulk("v"));
+}
+
+TEST_P(EmptyFounder, StaysApartIfItHasStartedWithKeys) {
+    write_in_isolation();
+    restart_on(0, "/empty");
+    cluster_.net.heal();
+    EXPECT_TRUE(await([&] { return node(0).control->status().last.contains("a cluster of its own"); }));
+    EXPECT_EQ(ring(0).members.size(), 1u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Common, EmptyFounder, testing::Values(ClusterMode{false, false, 3}),
+                         testing::PrintToStringParamName());
+
+class AutoReaping : public SuccessionFixture {};
+
+TEST_P(AutoReaping, BeginsAtTheThreshold) {
+    ASSERT_EQ(ask(0, "DEL {t}stays"), ":1\r\n");
+    cluster_.run_for(8 * kS);
+    EXPECT_EQ(core(a_).rounds->fence(), 0u);
+    delete_and_purge();
+}
+
+TEST_P(AutoReaping, IsOffInADirectoryOfAnEarlierRelease) {
+    ASSERT_TRUE(cluster_.machine(1).disk->remove("/data/cluster-auto-reaping"));
+    restart_on(1, "/data");
+    await_whole_ring();
+    lower_threshold();
+    ASSERT_EQ(ask(0, "DEL {t}stays"), ":1\r\n");
+    cluster_.run_for(8 * kS);
+    EXPECT_EQ(core(a_).rounds->fence(), 0u);
+    ASSERT_EQ(ask(1, "CONFIG SET early-reaping auto"), "+OK\r\n");
+    delete_and_purge();
+}
+
+TEST_P(AutoReaping, RefillsAMemberThatStartsOnASnapshot) {
+    take_snapshot(0);
+    delete_and_purge();
+    restart_on(0, "/snapshot");
+    ASSERT_EQ(await_exit(0), kRestartExitCode);
+    restart_on(0, "/snapshot");
+    await_whole_ring();
+    for (unsigned machine = 0; machine < 3; ++machine) EXPECT_EQ(cells(machine).keys, 1);
+}
+
+TEST_P(AutoReaping, LeavesTheDirectoriesOfTwoSuchMembersAlone) {
+    for (const unsigned machine : {1u, 2u}) take_snapshot(machine);
+    delete_and_purge();
+    for (const unsigned machine : {1u, 2u}) restart_on(machine, "/snapshot");
+    for (const unsigned machine : {1u, 2u}) EXPECT_EQ(await_exit(machine), 1);
+    EXPECT_EQ(cells(0).keys, 1);
+    restart_on(2, "/data");
+    restart_on(1, "/snapshot");
+    EXPECT_EQ(await_exit(1), kRestartExitCode);
+}
+
+INSTANTIATE_TEST_SUITE_P(Common, AutoReaping, testing::Values(ClusterMode{false, true, 3}),
+                         testing::PrintToStringParamName());
+
+}  // namespace
+}  // namespace torc
