@@ -14,6 +14,7 @@ namespace {
 
 constexpr size_t kForwardHead = 35;  // of the body, before its commands
 constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2, kReadMissing = 3, kReadFetch = 4;
+constexpr uint8_t kPublishPlain = 0, kPublishShard = 1, kPublishEvent = 2;
 // In the byte of a merge's reason. Each flag announces a string, and the strings follow in this order.
 constexpr uint8_t kMergeHasSeen = 0x80, kMergeHasReceipt = 0x40, kMergeHasAuthor = 0x20;
 constexpr uint8_t kMergeFlags = kMergeHasSeen | kMergeHasReceipt | kMergeHasAuthor;
@@ -160,7 +161,7 @@ void append_message(std::string& frame, const DoubtMessage& message) {
 
 void append_message(std::string& frame, const PublishMessage& message) {
     const MessageScope scope(frame, BusKind::publish);
-    append_le<uint8_t>(frame, message.to_shard_channel ? 1 : 0);
+    append_le<uint8_t>(frame, message.to_shard_channel ? kPublishShard : message.is_event ? kPublishEvent : kPublishPlain);
     append_string(frame, message.channel);
     append_string(frame, message.text);
 }
@@ -188,6 +189,29 @@ void append_message(std::string& frame, const TellingMessage& message) {
 void append_message(std::string& frame, const ChangedMessage& message) {
     const MessageScope scope(frame, BusKind::changed);
     for (const std::string_view key : message.keys) append_string(frame, key);
+}
+
+void append_message(std::string& frame, const WrittenMessage& message) {
+    const MessageScope scope(frame, BusKind::written);
+    append_le<uint64_t>(frame, message.client);
+    for (const std::string_view key : message.keys) append_string(frame, key);
+}
+
+void append_message(std::string& frame, const SubscribersMessage& message) {
+    const MessageScope scope(frame, BusKind::subscribers);
+    append_le<uint64_t>(frame, message.source.actor);
+    append_le<uint64_t>(frame, message.source.link);
+    append_le<uint16_t>(frame, message.source.thread);
+    append_le<uint64_t>(frame, message.number);
+    for (const SubscribersMessage::Entry& entry : message.entries) {
+        append_le<uint8_t>(frame, entry.kind);
+        append_le<uint32_t>(frame, static_cast<uint32_t>(entry.added));
+        append_string(frame, entry.name);
+    }
+}
+
+void append_message(std::string& frame, const ConfirmMessage& message) {
+    append_fields(frame, BusKind::confirm, {}, message.number);
 }
 
 void append_message(std::string& frame, const RoundMessage& message) {
@@ -284,7 +308,7 @@ std::optional<BusFrameReader::Message> BusFrameReader::next() {
     const bool whole = rest_.size() >= kMessageHead;
     const uint64_t length = whole ? load_le<uint32_t>(rest_.data() + 1) : 0;
     if (!whole || length > rest_.size() - kMessageHead || kind < 1 ||
-        kind > static_cast<uint8_t>(BusKind::leader_reply)) {
+        kind > static_cast<uint8_t>(BusKind::written)) {
         valid_ = false;
         return std::nullopt;
     }
@@ -450,7 +474,9 @@ std::optional<DoubtMessage> decode_doubt(std::string_view body) {
 
 std::optional<PublishMessage> decode_publish(std::string_view body) {
     WireReader reader(body);
-    return reader.finish(PublishMessage{reader.flag(), read_string(reader), read_string(reader)});
+    const uint64_t type = reader.varint(kPublishEvent);
+    return reader.finish(
+        PublishMessage{type == kPublishShard, read_string(reader), read_string(reader), type == kPublishEvent});
 }
 
 std::optional<TrackingMessage> decode_tracking(std::string_view body) {
@@ -485,6 +511,28 @@ std::optional<ChangedMessage> decode_changed(std::string_view body) {
     while (reader.ok() && reader.left() != 0) message.keys.push_back(read_string(reader));
     if (!reader.ok()) return std::nullopt;
     return message;
+}
+
+std::optional<WrittenMessage> decode_written(std::string_view body) {
+    WireReader reader(body);
+    WrittenMessage message{reader.u64(), {}};
+    while (reader.ok() && reader.left() != 0) message.keys.push_back(read_string(reader));
+    return reader.finish(std::move(message));
+}
+
+std::optional<SubscribersMessage> decode_subscribers(std::string_view body) {
+    WireReader reader(body);
+    SubscribersMessage message{{reader.u64(), reader.u64(), reader.u16()}, reader.u64(), {}};
+    while (reader.ok() && reader.left() != 0) {
+        const auto kind = static_cast<uint8_t>(reader.varint(SubscribersMessage::kKinds - 1));
+        message.entries.push_back({kind, static_cast<int32_t>(reader.u32()), read_string(reader)});
+    }
+    return reader.finish(std::move(message));
+}
+
+std::optional<ConfirmMessage> decode_confirm(std::string_view body) {
+    WireReader reader(body);
+    return reader.finish(ConfirmMessage{reader.u64()});
 }
 
 std::optional<ReapMessage> decode_reap(std::string_view body) {

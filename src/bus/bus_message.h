@@ -53,6 +53,9 @@ enum class BusKind : uint8_t {
     transfer = 26,   // node/linearizable/state_transfer
     leader_request = 27,  // node/linearizable/origin  -> leader_reply
     leader_reply = 28,
+    subscribers = 29,  // node/peers/subscriber_sync.h  -> confirm
+    confirm = 30,
+    written = 31,  // as `changed`, by a client of the receiver
 };
 
 /// How an operation ended at the peer.
@@ -217,7 +220,32 @@ struct PublishMessage {
     bool to_shard_channel = false;
     std::string_view channel;
     std::string_view text;
+    bool is_event = false;  // a keyspace event, which never goes to a shard channel
     static constexpr uint16_t kSince = 6;
+    static constexpr uint16_t kEventsSince = 10;  // the version that has `is_event`
+};
+
+/// Changes to the subscriptions of one I/O thread's connections.
+struct SubscribersMessage {
+    struct Source {
+        uint64_t actor = 0;
+        uint64_t link = 0;  // rises with each new link of the thread
+        uint16_t thread = 0;
+        friend bool operator==(const Source&, const Source&) = default;
+    };
+    struct Entry {
+        uint8_t kind = 0;   // a ChannelKind, below kKinds
+        int32_t added = 0;  // negative if subscribers have left
+        std::string_view name;
+    };
+    Source source;
+    uint64_t number = 0;  // unless 0, the receiver confirms it
+    std::vector<Entry> entries;
+    static constexpr uint8_t kKinds = 3;
+    static constexpr uint16_t kSince = 10;
+};
+struct ConfirmMessage {
+    uint64_t number = 0;
 };
 
 /// The ACL users, as node/local/core/shared_users.h writes them. Version 6.
@@ -255,6 +283,11 @@ struct TellingMessage {
 };
 struct ChangedMessage {
     std::vector<std::string_view> keys;
+};
+struct WrittenMessage {
+    uint64_t client = 0;  // the id of the receiver's connection that has changed the keys
+    std::vector<std::string_view> keys;
+    static constexpr uint16_t kSince = 10;
 };
 
 /// First in each frame of a node that knows of early reaping. Version 8, as the next.
@@ -335,6 +368,9 @@ void append_message(std::string& frame, const EventsMessage& message);
 void append_message(std::string& frame, const ConsensusMessage& message);
 void append_message(std::string& frame, const TellingMessage& message);
 void append_message(std::string& frame, const ChangedMessage& message);
+void append_message(std::string& frame, const WrittenMessage& message);
+void append_message(std::string& frame, const SubscribersMessage& message);
+void append_message(std::string& frame, const ConfirmMessage& message);
 void append_message(std::string& frame, const RoundMessage& message);
 void append_message(std::string& frame, const ProgressMessage& message);
 
@@ -379,6 +415,9 @@ std::optional<EventsMessage> decode_events(std::string_view body);
 std::optional<ConsensusMessage> decode_consensus(std::string_view body);
 std::optional<TellingMessage> decode_telling(std::string_view body);
 std::optional<ChangedMessage> decode_changed(std::string_view body);
+std::optional<WrittenMessage> decode_written(std::string_view body);
+std::optional<SubscribersMessage> decode_subscribers(std::string_view body);
+std::optional<ConfirmMessage> decode_confirm(std::string_view body);
 std::optional<RoundMessage> decode_round(std::string_view body);
 std::optional<ProgressMessage> decode_progress(std::string_view body);
 std::optional<PublishMessage> decode_publish(std::string_view body);

@@ -31,9 +31,14 @@ class Channels {
     /// Takes the connection's undelivered messages, so that they can precede its next reply.
     virtual std::string take_own(ClientState& client) = 0;
 
+    // ---- These include the other nodes' subscribers if the cluster presents itself to `asker` as one Redis.
+    /// Returns the number of deliveries that a message would have on those nodes.
+    virtual size_t remote_receivers(const ClientState& asker, ChannelKind kind,
+                                    std::string_view channel) const = 0;
     /// Returns the subscribed names that match the glob pattern. An empty pattern matches all.
-    virtual std::vector<std::string> names(ChannelKind kind, std::string_view matching) const = 0;
-    virtual size_t listeners(ChannelKind kind, std::string_view name) const = 0;
+    virtual std::vector<std::string> names(const ClientState& asker, ChannelKind kind,
+                                           std::string_view matching) const = 0;
+    virtual size_t listeners(const ClientState& asker, ChannelKind kind, std::string_view name) const = 0;
 };
 
 }  // namespace torc

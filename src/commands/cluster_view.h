@@ -194,7 +194,7 @@ class ClusterView {
     virtual void publish(const ClientState& from, ChannelKind kind, std::string_view channel,
                          std::string_view message) = 0;
     /// Keeps a message of a script or transaction on linearizable keys until its writes are committed, and then
-    /// publishes it on all nodes. Returns its present receivers here; nothing, and keeps nothing, for any other
+    /// publishes it on all nodes. Returns its present receivers; nothing, and keeps nothing, for any other
     /// command. On the client's thread.
     virtual std::optional<size_t> publish_after_commit(ClientState& from, ChannelKind kind, std::string_view channel,
                                                        std::string_view message) = 0;

@@ -19,7 +19,8 @@ struct TrackingChoice {
     std::atomic<bool> is_broken{false};   // the target of REDIRECT has disconnected
     std::atomic<uint64_t> redirect{0};    // another connection's id; 0: they come to this one
     std::atomic<uint64_t> period{0};      // rises when tracking ends: earlier reads are no longer reported
-    bool opts_in = false, opts_out = false, no_loop = false;
+    std::atomic<bool> no_loop{false};
+    bool opts_in = false, opts_out = false;
     Caching caching = Caching::unsaid;
     std::vector<std::string> prefixes;
 

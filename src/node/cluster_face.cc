@@ -146,7 +146,7 @@ std::optional<size_t> ClusterFace::publish_after_commit(ClientState& from, Chann
     const WorkerCore& worker = node_.clients.core_of(from).worker;
     if (!worker.run.is_linearizable) return std::nullopt;
     coordinator_of(worker).hold_message({kind, std::string(channel), std::string(message)});
-    return node_.channels.receivers(kind, channel);
+    return node_.channels.receivers(from, kind, channel);
 }
 
 // ---- what an operator may ask for

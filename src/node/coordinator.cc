@@ -76,6 +76,7 @@ void Coordinator::begin_turn() {
     }
     groups_.begin_turn();
     peers_.levels.refresh();
+    peers_.subscribers.begin_turn();
     worker_.run.siblings.by_key = peers_.levels.policies();
 }
 
@@ -93,6 +94,8 @@ void Coordinator::send_frames() {
     batches_.send();
     peers_.metadata.before_frames();
     peers_.events.before_frames();
+    peers_.invalidations.before_frames();
+    peers_.subscribers.before_frames();
     // The log is written first, so that what the replicas get is on its way to this node's disk too.
     if (replicator_.take_wrote() && !mutant("ack-before-log")) worker_.node.flush_log();
     if (GroupDriver* const driver = groups_.driver()) driver->before_frames();
@@ -110,7 +113,9 @@ void Coordinator::on_timer() {
     if (worker_.index == 0) {
         peers_.metadata.on_timer();
         peers_.events.on_timer();
+        peers_.invalidations.on_timer(peers_.local.wall_ms());
     }
+    peers_.subscribers.on_timer();
     peers_.paused.poll(true);
     if (GroupDriver* const driver = groups_.driver()) driver->on_timer();
     linearizable_->on_timer();
@@ -136,6 +141,7 @@ void Coordinator::ran(ClientCore& client, const Prepared& command, Args args, si
     }
     replicator_.ran(client, command, args, {mark, lsn, own});
     if (client.cluster.entry.is_set()) linearizable_->ran(client, mark);
+    peers_.subscribers.ran(client, mark);
 }
 
 void Coordinator::end_watch(ClientCore& client) {
@@ -179,6 +185,8 @@ void Coordinator::on_link_up(BusLink& socket) {
     if (!socket.dialled()) return peers_.sources.on_link_up(link);
     peers_.fencing.announce_all_fences(link);
     peers_.events.on_link_up(link);
+    peers_.invalidations.on_link_up(link);
+    peers_.subscribers.on_link_up(link);
     linearizable_->on_link_up();
     if (GroupDriver* const driver = groups_.driver()) driver->on_link_up();
 }
@@ -189,6 +197,8 @@ void Coordinator::on_link_down(BusLink& socket) {
     const LinkNumber number = link->number;
     const NodeId peer = link->peer;
     if (!socket.dialled()) peers_.sources.on_link_down(*link);
+    peers_.invalidations.on_link_down(peer);
+    peers_.subscribers.on_link_down(*link);
     if (peers_.links.remove(*link)) {
         peers_.cluster.tracking_peers.missed(peer);
         if (GroupDriver* const driver = groups_.driver()) driver->on_peer_lost(peer);
@@ -266,10 +276,15 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
         case BusKind::publish:
         case BusKind::users:
         case BusKind::functions:
+            return peers_.metadata.on_message(link, arrived.message);
         case BusKind::tracking:
         case BusKind::telling:
         case BusKind::changed:
-            return peers_.metadata.on_message(link, arrived.message);
+        case BusKind::written:
+            return peers_.invalidations.on_message(link, arrived.message);
+        case BusKind::subscribers:
+        case BusKind::confirm:
+            return peers_.subscribers.on_message(link, arrived.message);
         case BusKind::events:
             return if_decoded(decode_events(body),
                               [&](auto& wanted) { peers_.events.on_subscription(link.peer, wanted); });

@@ -85,6 +85,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
     }
 
     void relay_events(std::span<const KeyEvent> events) override { peers_.events.relay(events); }
+    void report_changes(std::span<const KeyChange> changes, const CommandSender& sender) override {
+        peers_.invalidations.report(changes, sender);
+    }
 
     bool may_switch() const override { return router_.coordinator_switch().may_switch(); }
     std::string_view several_slots_remedy() const override { return router_.coordinator_switch().remedy(); }
@@ -92,6 +95,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
         return refusal_of_own_walk(peers_, client, spec, args);
     }
 
+    void confirm_subscriptions(ClientCore& client, size_t mark) override {
+        peers_.subscribers.ran(client, mark);
+    }
     void end_watch(ClientCore& client) override;
     void forget(ClientCore& client) override;
     void ask_synced(const WriteAcks& writes) override { replicator_.ask_synced(writes); }

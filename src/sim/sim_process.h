@@ -35,6 +35,7 @@ class SimSession final : public ClientPort {
 
     void input(std::string_view bytes);
     bool closed() const { return closed_; }
+    ClientState& state() { return client_->state(); }
 
   private:
     SimLoop& loop_;

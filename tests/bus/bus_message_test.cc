@@ -122,6 +122,12 @@ bool decode(const BusFrameReader::Message& message) {
             return decode_telling(message.body).has_value();
         case BusKind::changed:
             return decode_changed(message.body).has_value();
+        case BusKind::written:
+            return decode_written(message.body).has_value();
+        case BusKind::subscribers:
+            return decode_subscribers(message.body).has_value();
+        case BusKind::confirm:
+            return decode_confirm(message.body).has_value();
         case BusKind::round:
             return decode_round(message.body).has_value();
         case BusKind::progress:
@@ -269,6 +275,18 @@ TEST(BusMessage, EachComesBackAsItWas) {
     const auto end = decode_session_end(body_of(SessionEnd{11}));
     ASSERT_TRUE(end);
     EXPECT_EQ(end->session, 11u);
+}
+
+TEST(BusMessage, SubscribersMayLeaveButHaveOnlyKnownKinds) {
+    SubscribersMessage message{{1, 2, 3}, 4, {{2, -5, "news"}}};
+    const std::string body = body_of(message);
+    const auto decoded = decode_subscribers(body);
+    ASSERT_TRUE(decoded);
+    EXPECT_TRUE(decoded->source == message.source);
+    EXPECT_EQ(decoded->entries.at(0).added, -5);
+    EXPECT_FALSE(decode_subscribers(body.substr(0, body.size() - 1)));
+    message.entries[0].kind = SubscribersMessage::kKinds;
+    EXPECT_FALSE(decode_subscribers(body_of(message)));
 }
 
 TEST(BusMessage, ChangesAreCutOneByOneAndLoseTheirLocalFlag) {

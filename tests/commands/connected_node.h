@@ -69,16 +69,17 @@ class FakeChannels final : public Channels {
                       [&](const auto& entry) { return entry.first == name && entry.second == &client; });
     }
     size_t publish(ChannelKind kind, std::string_view channel, std::string_view) override {
-        return listeners(kind, channel);
+        return all[static_cast<size_t>(kind)].count(channel);
     }
+    size_t remote_receivers(const ClientState&, ChannelKind, std::string_view) const override { return 0; }
     std::string take_own(ClientState&) override { return {}; }
-    std::vector<std::string> names(ChannelKind kind, std::string_view) const override {
+    std::vector<std::string> names(const ClientState&, ChannelKind kind, std::string_view) const override {
         std::vector<std::string> found;
         for (const auto& [name, client] : all[static_cast<size_t>(kind)])
             if (found.empty() || found.back() != name) found.push_back(name);
         return found;
     }
-    size_t listeners(ChannelKind kind, std::string_view name) const override {
+    size_t listeners(const ClientState&, ChannelKind kind, std::string_view name) const override {
         return all[static_cast<size_t>(kind)].count(name);
     }
 };

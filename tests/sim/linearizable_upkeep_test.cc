@@ -451,7 +451,7 @@ TEST_F(LinearizableUpkeep, SubscribersHearOnlyOfCommittedWrites) {
     cluster_.run_for(2 * kS);
     const std::string script =
         "EVAL \"redis.call('set',KEYS[1],1) return redis.call('publish','news',KEYS[1]..'!')\" 1 ";
-    ASSERT_EQ(ask(old, script + "kept"), ":1\r\n");
+    ASSERT_EQ(ask(old, script + "kept"), ":2\r\n");
     cluster_.run_for(10 * kMs);
     for (const Reply& heard : {here, there})
         EXPECT_THAT(*heard, testing::AllOf(HasSubstr("__keyspace@0__:kept"), HasSubstr("kept!")));

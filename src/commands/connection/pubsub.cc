@@ -92,7 +92,8 @@ void publish_to(Call& call, ChannelKind kind) {
         if (const auto receivers =
                 cluster->publish_after_commit(call.client, kind, call.args[1], call.args[2]))
             return call.reply.integer(static_cast<int64_t>(*receivers));
-    const size_t receivers = call.node.channels().publish(kind, call.args[1], call.args[2]);
+    const size_t receivers = call.node.channels().publish(kind, call.args[1], call.args[2]) +
+                             call.node.channels().remote_receivers(call.client, kind, call.args[1]);
     if (cluster != nullptr) cluster->publish(call.client, kind, call.args[1], call.args[2]);
     // As in Redis, a publisher gets its own message before the reply. Within EXEC or a script the message
     // would be taken for the reply.
@@ -111,7 +112,7 @@ void spublish(Call& call) {
 void list_names(Call& call, ChannelKind kind) {
     if (call.args.size() > 3) return reply_too_many_words(call, "PUBSUB");
     const std::string_view matching = call.args.size() == 3 ? call.args[2] : std::string_view();
-    const std::vector<std::string> names = call.node.channels().names(kind, matching);
+    const std::vector<std::string> names = call.node.channels().names(call.client, kind, matching);
     call.reply.array(names.size());
     for (const std::string& name : names) call.reply.bulk(name);
 }
@@ -121,7 +122,7 @@ void count_listeners(Call& call, ChannelKind kind) {
     call.reply.array(names.size() * 2);
     for (const std::string_view name : names) {
         call.reply.bulk(name);
-        call.reply.integer(static_cast<int64_t>(call.node.channels().listeners(kind, name)));
+        call.reply.integer(static_cast<int64_t>(call.node.channels().listeners(call.client, kind, name)));
     }
 }
 
@@ -139,7 +140,8 @@ void shardnumsub(Call& call) {
 }
 
 void numpat(Call& call) {
-    call.reply.integer(static_cast<int64_t>(call.node.channels().names(ChannelKind::pattern, {}).size()));
+    call.reply.integer(
+        static_cast<int64_t>(call.node.channels().names(call.client, ChannelKind::pattern, {}).size()));
 }
 
 void help(Call& call) {

@@ -148,6 +148,7 @@ void CellKeyspace::note_expiry(const KeyRef& key, const CellView& view) {
 }
 
 std::optional<Value> CellKeyspace::visible(const KeyRef& key) {
+    if (__builtin_expect(run_.news.any_wish(), 0)) run_.cells->cluster().changed_keys.note_read(key.hash, run_.now_ms);
     const std::string_view bytes = bytes_of(key);
     if (bytes.empty()) return std::nullopt;
     prefetch_rest(bytes);
@@ -200,7 +201,7 @@ void CellKeyspace::replace(const KeyRef& key, std::string_view cell, const CellV
     if (__builtin_expect(run_.is_linearizable, 0)) return overwrite(key, cell);
     tell_replicas(key, cell, edit);
     cached_record_ =
-        run_.cells->replace(run_.batch, key, record(key), cell, CellView::of_valid(cell), before);
+        run_.cells->write(run_.batch, key, record(key), cell, CellView::of_valid(cell), before);
     note_long_context(key, cell);
 }
 
@@ -210,12 +211,12 @@ void CellKeyspace::overwrite(const KeyRef& key, std::string_view cell) {
     Record* const old = record(key);
     if (view.exists()) {
         append_change(run_.changes, key.bytes, cell);
-        cached_record_ = run_.cells->replace(run_.batch, key, old, cell, view);
+        cached_record_ = run_.cells->write(run_.batch, key, old, cell, view);
         return note_long_context(key, cell);
     }
     if (old == nullptr) return;
     append_change(run_.changes, key.bytes, {});
-    run_.cells->erase(run_.batch, key, old);
+    run_.cells->forget(run_.batch, key, old);
     cached_record_ = nullptr;
 }
 
@@ -330,6 +331,7 @@ void CellKeyspace::add_decimal(std::string_view key, long double amount, std::st
 Siblings CellKeyspace::siblings(std::string_view key) {
     settle(key);
     Siblings found{std::string(kEmptyContext), {}, kNoExpiry};
+    run_.cells->cluster().changed_keys.note_read(ref(key).hash, run_.now_ms);
     const std::string_view bytes = bytes_of(ref(key));
     if (bytes.empty()) return found;
     const auto view = CellView::parse(bytes);
@@ -792,10 +794,10 @@ void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView&
     if (cell_weight(out_) < run_.cells->cluster().least_kept_paged()) whole = whole_cell(out_, pages);
     run_.pages.store(pages);
     // The head is stored even if a whole cell follows, because its bound says which pages to free.
-    cached_record_ = run_.cells->replace(run_.batch, key, old, out_, after, &before);
+    cached_record_ = run_.cells->write(run_.batch, key, old, out_, after, &before);
     if (whole)
         cached_record_ =
-            run_.cells->replace(run_.batch, key, cached_record_, *whole, CellView::of_valid(*whole));
+            run_.cells->write(run_.batch, key, cached_record_, *whole, CellView::of_valid(*whole));
     changed(key);
     note_ready(key.bytes);
 }
@@ -844,7 +846,9 @@ size_t CellKeyspace::take_deltas(std::span<const std::string_view> pairs) {
         run_.pages.drop();
         return 0;
     }
-    store_head(key, pages, head, CellView::of_valid(out_));
+    const CellView next = CellView::of_valid(out_);
+    run_.cells->note_merge(key, record(key), &next);
+    store_head(key, pages, head, next);
     ClusterCore& cluster = run_.cells->cluster();
     for (size_t i = 0; i < deltas.size(); ++i) {
         cluster.stamps.observe(deltas[i].dot.stamp, run_.now_ms + StampClock::kObserveAheadMs);

@@ -185,18 +185,29 @@ std::string CellStore::store_pages(WriteBatch& batch, const KeyRef& key, std::st
 
 Record* CellStore::force_into_pages(WriteBatch& batch, const KeyRef& key, Record* whole) {
     const std::string head = store_pages(batch, key, whole->value());
-    return head.empty() ? whole : replace(batch, key, whole, head, CellView::of_valid(head));
+    return head.empty() ? whole : write(batch, key, whole, head, CellView::of_valid(head));
 }
 
-Record* CellStore::replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
-                           const CellView& view, const CellView* of_old) {
+void CellStore::note_merge(const KeyRef& key, const Record* old, const CellView* next) {
+    if (!cluster_.changed_keys.wanted()) return;
+    Stamp newest = next != nullptr ? next->newest() : 0;
+    if (old != nullptr) {
+        const CellView before = CellView::of_valid(old->value());
+        if (next != nullptr && before.newest() == newest && before.digest() == next->digest()) return;
+        newest = std::max(newest, before.newest());
+    }
+    cluster_.changed_keys.note_merge(split_cell_name(key.bytes).key, key.hash, stamp_ms(newest));
+}
+
+Record* CellStore::write(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
+                         const CellView& view, const CellView* of_old) {
     if (view.type() != ValueType::string && wants_pages(view, cluster_.least_paged)) {
         const uint64_t most = cluster_.most_written_bytes();
         // A second write doesn't wait for it: each would cost the whole.
         if (page_later && cell.size() > most && (old == nullptr || old->value_size() <= most))
             page_later(key.bytes);
         else if (const std::string head = store_pages(batch, key, cell); !head.empty())
-            return replace(batch, key, old, head, CellView::of_valid(head));
+            return write(batch, key, old, head, CellView::of_valid(head));
     }
     CellFacts before;
     if (old != nullptr)
@@ -204,7 +215,6 @@ Record* CellStore::replace(WriteBatch& batch, const KeyRef& key, Record* old, st
                                    : cell_facts(key.bytes, CellView::of_valid(old->value()));
     const CellFacts after = cell_facts(key.bytes, view);
     account(key, old != nullptr ? &before : nullptr, &after);
-    if (cluster_.changed_keys.wanted()) cluster_.changed_keys.note(split_cell_name(key.bytes).key);
     if (CellObserver* const told = observer(); __builtin_expect(told != nullptr, 0))
         told->on_change(key, old != nullptr ? old->value() : std::string_view(), cell);
     if (!after.exists && store_.log_enabled()) {
@@ -225,7 +235,7 @@ void CellStore::forget(WriteBatch& batch, const KeyRef& key, Record* record) {
 }
 
 void CellStore::erase(WriteBatch& batch, const KeyRef& key, Record* record) {
-    if (cluster_.changed_keys.wanted()) cluster_.changed_keys.note(split_cell_name(key.bytes).key);
+    note_merge(key, record, nullptr);
     forget(batch, key, record);
 }
 

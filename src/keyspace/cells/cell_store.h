@@ -46,7 +46,15 @@ class CellStore {
     /// that differs from it in the local flag only. A large collection goes into pages. `of_old`: a view of
     /// the old cell, if the caller has one.
     Record* replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
-                    const CellView& view, const CellView* of_old = nullptr);
+                    const CellView& view, const CellView* of_old = nullptr) {
+        if (__builtin_expect(cluster_.changed_keys.wanted(), 0)) note_merge(key, old, &view);
+        return write(batch, key, old, cell, view, of_old);
+    }
+    /// The same for a command's own write, which the dispatcher reports to caching clients.
+    Record* write(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
+                  const CellView& view, const CellView* of_old = nullptr);
+    /// Tells ChangedKeys that another node's write is about to replace `old`. `next` is null for a deletion.
+    void note_merge(const KeyRef& key, const Record* old, const CellView* next);
     /// Call it after replace() with each delta that has led to the new cell.
     void note_delta(const KeyRef& key, std::string_view delta) {
         if (CellObserver* const told = observer()) told->on_delta(key, delta);
@@ -56,7 +64,7 @@ class CellStore {
     /// This node's copy goes, and nothing is said to anybody: it has been handed to those it belongs to, or
     /// was a tombstone that nobody needs any more.
     void forget(WriteBatch& batch, const KeyRef& key, Record* record);
-    /// Deletes a linearizable key, which leaves no tombstone.
+    /// Deletes a follower's copy of a linearizable key, which leaves no tombstone.
     void erase(WriteBatch& batch, const KeyRef& key, Record* record);
     /// The key's cell can't be read any more (`damaged`, its record at `address`): its entry leaves the
     /// index. The next exchange brings the key back, though the tree had counted it. False when the entry is

@@ -41,8 +41,9 @@ std::vector<NodeId> TrackingPeers::to_tell() const {
 
 void TrackingPeers::has_clients(bool any) {
     const std::lock_guard guard(mutex_);
-    has_clients_ = any;
-    if (!any) told_since_.clear();
+    if (std::exchange(has_clients_, any) == any) return;
+    series_.clear();
+    first_answers_by_ms_.reset();
     update_wanted();
 }
 
@@ -52,10 +53,29 @@ void TrackingPeers::forget_silent(int64_t now_ms) {
     update_wanted();
 }
 
-bool TrackingPeers::goes_on(NodeId peer, uint64_t since) {
+void TrackingPeers::expect_first_answers_by(int64_t deadline_ms) {
     const std::lock_guard guard(mutex_);
-    uint64_t& known = told_since_[peer];
-    return std::exchange(known, since) == since;
+    if (!first_answers_by_ms_) first_answers_by_ms_ = deadline_ms;
+}
+
+bool TrackingPeers::goes_on(NodeId peer, uint64_t since, int64_t now_ms, bool was_awaited) {
+    const std::lock_guard guard(mutex_);
+    const bool is_first = !series_.contains(peer);
+    const Series last = std::exchange(series_[peer], {since, now_ms});
+    return is_first ? was_awaited && now_ms < first_answers_by_ms_.value_or(INT64_MAX) : last.since == since;
+}
+
+bool TrackingPeers::lose(NodeId peer) {
+    const std::lock_guard guard(mutex_);
+    return has_clients_ && std::exchange(series_[peer].since, 0) != 0;
+}
+
+bool TrackingPeers::lose_silent(int64_t before_ms) {
+    const std::lock_guard guard(mutex_);
+    bool any = false;
+    for (auto& [peer, series] : series_)
+        if (series.answered_ms < before_ms) any |= std::exchange(series.since, 0) != 0;
+    return any;
 }
 
 }  // namespace torc

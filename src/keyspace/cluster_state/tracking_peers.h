@@ -1,51 +1,28 @@
-// CLIENT TRACKING on a cluster. Each node that changes its copy of a key, by a write or a merge, notifies the
-// nodes with caching clients. So a client is also notified when the last stale copy changes.
+// CLIENT TRACKING on a cluster. The node that runs a write notifies the nodes with caching clients. A replica
+// notifies them again only if it may have served the old value meanwhile (changed_keys.h).
 //
 //   node with such clients --tracking, every second--> all others   "tell me"
 //   the others             --telling, a number-->      that node    "told everything since then"
 //                          --changed, keys-->
 //
-// Messages can be lost with a link: then the number changes, and that node's clients forget everything.
+// Notifications may have been lost if the number changes, a link breaks or a peer falls silent. The clients
+// of that node then flush their caches.
 //
 // Thread rule: any thread.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
-#include <string>
-#include <string_view>
-#include <utility>
+#include <optional>
 #include <vector>
 
 #include "cluster/wire/node_id.h"
+#include "keyspace/cluster_state/changed_keys.h"
 
 namespace torc {
 
-/// The keys that writes and merges have changed on this node. They are collected only while some client of
-/// the cluster uses client-side caching. Thread-safe.
-class ChangedKeys {
-  public:
-    void want(bool wanted) { wanted_.store(wanted, std::memory_order_relaxed); }
-    bool wanted() const { return wanted_.load(std::memory_order_relaxed); }
-
-    void note(std::string_view key) {
-        if (__builtin_expect(!wanted(), 1)) return;
-        const std::lock_guard guard(mutex_);
-        keys_.emplace_back(key);
-    }
-    std::vector<std::string> take() {
-        const std::lock_guard guard(mutex_);
-        return std::exchange(keys_, {});
-    }
-
-  private:
-    std::atomic<bool> wanted_{false};
-    std::mutex mutex_;
-    std::vector<std::string> keys_;
-};
-
+/// Times are monotonic.
 class TrackingPeers {
   public:
     explicit TrackingPeers(ChangedKeys& changed) : changed_(changed) {}
@@ -60,20 +37,33 @@ class TrackingPeers {
     void has_clients(bool any);
     /// Drops the peers that have stopped asking.
     void forget_silent(int64_t now_ms);
-    /// Takes a peer's answer. Returns true if no notification was lost since its last one.
-    bool goes_on(NodeId peer, uint64_t since);
+    /// Says how long the first caching client waits for the peers, during which it caches nothing. Only the
+    /// first call since this node has had such clients counts.
+    void expect_first_answers_by(int64_t deadline_ms);
+    /// Takes a peer's answer. Returns true if the clients have missed no notification: it continues the
+    /// peer's series, or is a first answer that `was_awaited` and is in time.
+    bool goes_on(NodeId peer, uint64_t since, int64_t now_ms, bool was_awaited);
+    /// Breaks the peer's series. Returns true if it had an unbroken one.
+    bool lose(NodeId peer);
+    /// The same for all peers whose last answer came before that time.
+    bool lose_silent(int64_t before_ms);
 
   private:
     struct Asker {
         uint64_t since = 0;
         int64_t asked_ms = 0;
     };
+    struct Series {
+        uint64_t since = 0;  // 0: it is broken
+        int64_t answered_ms = 0;
+    };
     void update_wanted();  // mutex_ is held
 
     ChangedKeys& changed_;
     mutable std::mutex mutex_;
     std::map<NodeId, Asker> askers_;
-    std::map<NodeId, uint64_t> told_since_;
+    std::map<NodeId, Series> series_;
+    std::optional<int64_t> first_answers_by_ms_;
     bool has_clients_ = false;
     uint64_t last_ = 0;
 };

@@ -40,8 +40,9 @@ void EventRelay::relay(std::span<const KeyEvent> events) {
     for (const auto& [peer, subscription] : notifier_.subscriptions()) {
         PeerLink* const link = links_.dialled(peer);
         if (link == nullptr || link->socket->backlog_bytes() >= kMaxQueuedForEvents) continue;
+        const bool marks_events = link->version() >= PublishMessage::kEventsSince;
         const Notifier::Send send = [&](std::string_view channel, std::string_view message) {
-            append_message(links_.frame_of(*link), PublishMessage{false, channel, message});
+            append_message(links_.frame_of(*link), PublishMessage{false, channel, message, marks_events});
         };
         for (const KeyEvent& event : events) Notifier::for_each_channel(subscription.kinds, event, send);
     }

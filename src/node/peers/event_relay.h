@@ -1,9 +1,9 @@
-// Brings keyspace events to the subscribers of every node while one node coordinates all keys. Each node
-// tells its peers what its own `notify-keyspace-events` asks for, and they publish those events to it. So
-// CONFIG SET on the node that a client is connected to is enough, as on a single server.
+// Brings keyspace events to every node while the cluster presents itself as one Redis. Each node tells its
+// peers what its own `notify-keyspace-events` asks for, and they publish those events to it. So CONFIG SET on
+// the node that a client is connected to is enough, as on a single server.
 //
-// While all nodes coordinate nothing is relayed: cluster clients then subscribe on each node, and would get
-// every event several times. Delivery is best effort, as that of PUBLISH.
+// Otherwise nothing is relayed: cluster clients subscribe on each node, and would get every event several
+// times. Delivery is best effort, as that of PUBLISH.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <span>
 
+#include "node/local/pubsub/channel_table.h"
 #include "node/local/pubsub/notifier.h"
 #include "node/peers/peer_links.h"
 
@@ -18,8 +19,8 @@ namespace torc {
 
 class EventRelay {
   public:
-    EventRelay(Notifier& notifier, const ShardPlans& plans, PeerLinks& links, const LoopClock& clock)
-        : notifier_(notifier), plans_(plans), links_(links), clock_(clock) {}
+    EventRelay(Notifier& notifier, const ChannelTable& channels, PeerLinks& links, const LoopClock& clock)
+        : notifier_(notifier), channels_(channels), links_(links), clock_(clock) {}
 
     /// Sends a changed subscription at once, ahead of the commands that this thread forwards later.
     void before_frames() {
@@ -33,12 +34,12 @@ class EventRelay {
     void relay(std::span<const KeyEvent> events);
 
   private:
-    uint64_t wanted_kinds() const { return plans_.ring().decides_as_one() ? notifier_.kinds() : 0; }
+    uint64_t wanted_kinds() const { return channels_.is_one_redis() ? notifier_.kinds() : 0; }
     void subscribe_everywhere();
     void subscribe(PeerLink& link);
 
     Notifier& notifier_;
-    const ShardPlans& plans_;
+    const ChannelTable& channels_;
     PeerLinks& links_;
     const LoopClock& clock_;
     uint64_t sent_kinds_ = 0;

@@ -2,23 +2,24 @@
 
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "engine/index/shard_lock.h"
 #include "node/local/pubsub/channel_table.h"
-#include "node/local/pubsub/tracking_table.h"
 #include "node/local/scripting/shared_functions.h"
 
 namespace torc {
 namespace {
 
 constexpr int64_t kDigestIntervalMs = 2000;
-constexpr int64_t kSubscribeIntervalMs = 1000;
-/// When more key names than this changed at once, the peers' clients flush their caches instead.
-constexpr size_t kMaxInvalidationBytes = size_t{1} << 20;
 
 bool keeps_up(const PeerLink& link) {
     return link.socket->backlog_bytes() < size_t{32} << 20;
+}
+
+/// An older peer doesn't mark its events, so their channels have to tell.
+bool is_keyspace_event(const PeerLink& link, const PublishMessage& message) {
+    if (link.version() >= PublishMessage::kEventsSince || message.to_shard_channel) return message.is_event;
+    return message.channel.starts_with("__key") || message.channel.starts_with("__subkey");
 }
 
 void store_in_background(ReplicatedMap& map, WorkerHost& host) {
@@ -64,18 +65,6 @@ void MetadataSync::on_timer() {
     send_updates<UsersMessage>(tables_.users, with_digest);
     load_functions();
     send_updates<FunctionsMessage>(tables_.functions, with_digest);
-    subscribe_to_invalidations();
-}
-
-void MetadataSync::subscribe_to_invalidations() {
-    const int64_t now_ms = clock_.now_ms();
-    const bool has_caching_clients = tables_.tracking.any();
-    const bool has_changed = std::exchange(is_subscribed_, has_caching_clients) != has_caching_clients;
-    if (!has_changed && now_ms - subscribed_ms_ < kSubscribeIntervalMs) return;
-    subscribed_ms_ = now_ms;
-    cluster_.tracking_peers.has_clients(has_caching_clients);
-    cluster_.tracking_peers.forget_silent(now_ms);
-    if (has_caching_clients || has_changed) broadcast(TrackingMessage{has_caching_clients});
 }
 
 /// Loads the libraries that came from peers. While a function runs, this waits for the next tick.
@@ -88,23 +77,6 @@ void MetadataSync::load_functions() {
 void MetadataSync::before_frames() {
     if (tables_.users.take_urgent()) send_updates<UsersMessage>(tables_.users, false);
     if (tables_.functions.take_urgent()) send_updates<FunctionsMessage>(tables_.functions, false);
-    if (cluster_.changed_keys.wanted()) send_invalidations();
-}
-
-void MetadataSync::send_invalidations() {
-    const std::vector<std::string> keys = cluster_.changed_keys.take();
-    if (keys.empty()) return;
-    const ChangedMessage message{{keys.begin(), keys.end()}};
-    tables_.tracking.tell_changed(message.keys);
-    size_t bytes = 0;
-    for (const std::string_view key : message.keys) bytes += key.size() + 4;
-    for (const NodeId peer : cluster_.tracking_peers.to_tell()) {
-        PeerLink* const link = links_.dialled(peer);
-        if (link != nullptr && keeps_up(*link) && bytes < kMaxInvalidationBytes)
-            append_message(links_.frame_of(*link), message);
-        else
-            cluster_.tracking_peers.missed(peer);
-    }
 }
 
 bool MetadataSync::on_message(PeerLink& link, const BusFrameReader::Message& message) {
@@ -112,37 +84,19 @@ bool MetadataSync::on_message(PeerLink& link, const BusFrameReader::Message& mes
         const auto published = decode_publish(message.body);
         if (!published) return false;
         const ChannelKind kind = published->to_shard_channel ? ChannelKind::shard : ChannelKind::channel;
-        tables_.channels.publish(kind, published->channel, published->text);
+        if (is_keyspace_event(link, *published))
+            tables_.channels.publish_event_of(link.peer, published->channel, published->text);
+        else
+            tables_.channels.publish(kind, published->channel, published->text);
     } else if (message.kind == BusKind::users) {
         const std::string answer = tables_.users.merge(message.body);
         store_in_background(tables_.users, host_);
         if (!answer.empty()) append_message(links_.frame_of(link), UsersMessage{answer});
-    } else if (message.kind == BusKind::functions) {
+    } else {
         const std::string answer = tables_.functions.merge(message.body);
         load_functions();
         store_in_background(tables_.functions, host_);
         if (!answer.empty()) append_message(links_.frame_of(link), FunctionsMessage{answer});
-    } else {
-        return on_tracking_message(link, message);
-    }
-    return true;
-}
-
-bool MetadataSync::on_tracking_message(PeerLink& link, const BusFrameReader::Message& message) {
-    if (message.kind == BusKind::tracking) {
-        const auto subscription = decode_tracking(message.body);
-        if (!subscription) return false;
-        const uint64_t since = cluster_.tracking_peers.asked(link.peer, subscription->wants, clock_.now_ms());
-        if (subscription->wants) append_message(links_.frame_of(link), TellingMessage{since});
-    } else if (message.kind == BusKind::telling) {
-        const auto confirmation = decode_telling(message.body);
-        if (!confirmation) return false;
-        if (!cluster_.tracking_peers.goes_on(link.peer, confirmation->since))
-            tables_.tracking.invalidate_all();
-    } else {
-        const auto changed = decode_changed(message.body);
-        if (!changed) return false;
-        tables_.tracking.tell_changed(changed->keys);
     }
     return true;
 }

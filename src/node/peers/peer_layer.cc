@@ -12,7 +12,7 @@ namespace {
 
 MetadataSync::Tables metadata_tables(NodeCore& node) {
     return {*node.shared_users, *node.shared_functions, node.store->shard_lock(Store::kUndeclaredKeys),
-            node.channels, node.tracking};
+            node.channels};
 }
 
 }  // namespace
@@ -28,8 +28,10 @@ PeerLayer::PeerLayer(WorkerCore& worker, std::function<void()> flush_batches,
       links(cluster, plans, std::move(flush_batches)),
       fencing(cluster, plans, links, worker.node.control->counters().pauses),
       sources(cluster, plans, links, clock),
-      metadata(metadata_tables(worker.node), cluster, links, clock, worker.host),
-      events(worker.node.notifier, plans, links, clock),
+      metadata(metadata_tables(worker.node), links, clock, worker.host),
+      events(worker.node.notifier, worker.node.channels, links, clock),
+      invalidations(worker.node.tracking, cluster, links, clock),
+      subscribers(worker, plans, links, clock, invalidations),
       ops(clock, cluster.extensions),
       handover(cluster, plans, ops, clock, worker.clients, paused),
       runner(make_executor, local, cluster, links),

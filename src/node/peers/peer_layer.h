@@ -12,6 +12,7 @@
 #include "node/peers/event_relay.h"
 #include "node/peers/fencing.h"
 #include "node/peers/handover_gate.h"
+#include "node/peers/invalidation_relay.h"
 #include "node/peers/link_executors.h"
 #include "node/peers/local_replica.h"
 #include "node/peers/local_runner.h"
@@ -21,6 +22,7 @@
 #include "node/peers/pending_ops.h"
 #include "node/peers/shard_plans.h"
 #include "node/peers/source_probe.h"
+#include "node/peers/subscriber_sync.h"
 #include "node/peers/transfer_rate.h"
 #include "stats/hedging.h"
 #include "stats/request_times.h"
@@ -61,6 +63,8 @@ struct PeerLayer {
     SourceProbe sources;
     MetadataSync metadata;
     EventRelay events;
+    InvalidationRelay invalidations;
+    SubscriberSync subscribers;
     PendingOps ops;
     HandoverGate handover;
     LocalRunner runner;

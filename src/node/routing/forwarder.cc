@@ -161,6 +161,7 @@ void Forwarder::run_here(ForwardedRequest&& request) {
     task.settings.trace = request.trace;
     task.settings.resp3 = request.resp3;
     task.settings.db = request.commands.db;
+    task.settings.sender.client = request.session;
     task.settings.readonly = request.readonly;
     task.settings.read_level = request.read_level;
     task.settings.write_level = request.write_level;

@@ -189,6 +189,7 @@ bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
 ///   - earlier commands of the client are on their way there, which it must not overtake,
 ///   - the client has just pushed, and this copy may show an element that is reserved for a blocked client,
 ///   - keys are evicted, since the coordinator chooses them by the reads that it sees,
+///   - any client caches: it could read the old value here after its invalidation, and need another one,
 ///   - replicas differed lately, as they do for a key that is written all the time: each read would run
 ///   twice,
 ///   - it is a script, since no digests are compared for keys that a script doesn't declare,
@@ -196,6 +197,7 @@ bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
 bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, ShardId shard,
                               Consistency level) const {
     if (level == Consistency::one) return replicas.self_owns() && !replicas.self_yields();
+    if (peers_.cluster.changed_keys.wanted()) return false;
     const ClientCore& client = in.client;
     if ((in.spec().categories & (kCatList | kCatSortedSet | kCatStream | kCatKeyspace)) != 0 &&
         peers_.clock.now_ms() < client.cluster.may_reserve_until_ms)

@@ -151,6 +151,7 @@ Routed Router::route_by_keys(const RouteInput& in) {
     if (keys.empty()) {
         if (spec.gather == GatherKind::key_counts) return keyless_.route_key_counts(in);
         if (runs_script(spec) && has_one_coordinator) return keyless_.route_script(in);
+        if ((spec.flags & kPubsub) != 0 && (spec.flags & kChangesConnection) != 0) return Routed::here;
         // A command that replies later by itself, such as BGSAVE, would overtake the replies still to come.
         return (spec.flags & kFast) == 0 && !in.client.replies->empty() ? in.wait_for_replies()
                                                                         : Routed::here;

@@ -127,8 +127,8 @@ class Switching(ThreeNodes):
             listener.call("PSUBSCRIBE", "new*")
         for number, node in enumerate(self.nodes):
             self.choose("auto")
-            for other_key in ("{p}same-slot", "published"):
-                self.assertEqual(node.call("EVAL", script, 1, "{p}", other_key), [[1, 1], number + 1])
+            for other_key, count in (("{p}same-slot", 1), ("published", 3)):
+                self.assertEqual(node.call("EVAL", script, 1, "{p}", other_key), [[count, count], number + 1])
                 for listener in listeners:
                     self.assertEqual([listener.read()[-1] for _ in range(2)], [b"1", b"2"])
             self.assert_switched()

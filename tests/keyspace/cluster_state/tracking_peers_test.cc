@@ -39,9 +39,17 @@ TEST(TrackingPeersTest, AnotherNumberMeansThatSomethingWasMissed) {
     TrackingPeers peers(changed);
     peers.has_clients(true);
     EXPECT_TRUE(changed.wanted());
-    EXPECT_FALSE(peers.goes_on(7, 5));
-    EXPECT_TRUE(peers.goes_on(7, 5));
-    EXPECT_FALSE(peers.goes_on(7, 6));
+    peers.expect_first_answers_by(1000);
+    peers.expect_first_answers_by(9000);
+    EXPECT_TRUE(peers.goes_on(7, 5, 10, true));
+    EXPECT_FALSE(peers.goes_on(8, 5, 10, false));
+    EXPECT_FALSE(peers.goes_on(9, 5, 1000, true));
+    EXPECT_TRUE(peers.goes_on(7, 5, 2000, true));
+    EXPECT_FALSE(peers.goes_on(7, 6, 2000, true));
+    EXPECT_TRUE(peers.lose_silent(1500));
+    EXPECT_FALSE(peers.lose_silent(1500));
+    EXPECT_TRUE(peers.lose(7));
+    EXPECT_FALSE(peers.goes_on(7, 6, 3000, true));
 }
 
 }  // namespace

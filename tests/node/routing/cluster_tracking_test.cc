@@ -22,9 +22,14 @@ class ClusterTrackingTest : public ClusterFixture {
     Connection& caching(const std::string& options = "") {
         Connection& client = connect();
         client("HELLO 3");
-        EXPECT_EQ(client("CLIENT TRACKING ON " + options), "+OK\r\n");
+        EXPECT_EQ(client("CLIENT TRACKING ON " + options), "") << "the peers don't report changes yet";
+        for (const NodeId peer : {kB, kC, kD})
+            for (const Sent& sent : sent_to(peer, BusKind::subscribers))
+                answer(peer, ConfirmMessage{decode_subscribers(sent.body).value().number});
+        EXPECT_EQ(client.take(), "+OK\r\n");
         return client;
     }
+    void read_own_copy(const std::string& key) { connect()("READONLY\r\nGET " + key); }
     void merge(const std::string& key, const std::string& value) {
         clock.advance_ms(1);
         const std::string change = change_of(key, cell_of(value, 99, stamp_now()));
@@ -39,12 +44,32 @@ class ClusterTrackingTest : public ClusterFixture {
     }
 };
 
-TEST_F(ClusterTrackingTest, AClientHearsOfAnotherNodesWrite) {
+TEST_F(ClusterTrackingTest, AMergeIsReportedOnlyIfTheStaleCopyMayHaveBeenRead) {
     Connection& client = caching("BCAST PREFIX k");
+    answer(kB, ChangedMessage{{"k1", "other"}});
     merge("k1", "v");
     EXPECT_EQ(client.take(), invalidation("k1"));
-    merge("other", "v");
-    EXPECT_EQ(client.take(), "");
+
+    clock.advance_ms(1);
+    const std::string delayed = change_of("k1", cell_of("w", 99, stamp_now()));
+    read_own_copy("k1");
+    pass_ms(2 * ChangedKeys::kMarginMs);
+    feed(*link_of(kB, false), frame_of(MergeMessage{1, MergeReason::repair, delayed}));
+    EXPECT_EQ(client.take(), invalidation("k1"));
+    merge("k1", "x");
+    EXPECT_EQ(client.take(), "") << "the writer's own report follows that read";
+}
+
+TEST_F(ClusterTrackingTest, AnOlderPeerGetsAllMergesAndNoNewMessage) {
+    unlink(kC);
+    link(kC, true, 0, 9);
+    answer(kC, TrackingMessage{true});
+    pass_ms(100);
+    merge("k1", "v");
+    EXPECT_THAT(changed_keys_told_to(kC), ElementsAre("k1"));
+    connect()("SUBSCRIBE news");
+    EXPECT_EQ(sent_to(kB, BusKind::subscribers).size(), 1U);
+    EXPECT_THAT(sent_to(kC, BusKind::subscribers), IsEmpty());
 }
 
 TEST_F(ClusterTrackingTest, NodesWithSuchClientsAreTold) {
@@ -52,6 +77,7 @@ TEST_F(ClusterTrackingTest, NodesWithSuchClientsAreTold) {
     EXPECT_THAT(changed_keys_told_to(kC), IsEmpty());
     answer(kC, TrackingMessage{true});
     EXPECT_EQ(sent_to(kC, BusKind::telling).size(), 1U);
+    read_own_copy("k1");
     merge("k1", "w");
     EXPECT_THAT(changed_keys_told_to(kC), ElementsAre("k1"));
     EXPECT_THAT(changed_keys_told_to(kB), IsEmpty());
@@ -62,13 +88,16 @@ TEST_F(ClusterTrackingTest, NodesWithSuchClientsAreTold) {
 
 TEST_F(ClusterTrackingTest, WhoMayHaveMissedSomethingForgetsEverything) {
     Connection& client = caching();
-    pass_ms(100);
-    EXPECT_EQ(sent_to(kB, BusKind::tracking).size(), 1U);
+    pass_ms(1100);
+    EXPECT_FALSE(sent_to(kB, BusKind::tracking).empty());
     answer(kB, TellingMessage{5});
     EXPECT_EQ(client.take(), kAll) << "what it did before it knew";
     answer(kB, TellingMessage{5});
     EXPECT_EQ(client.take(), "");
     answer(kB, TellingMessage{6});
+    EXPECT_EQ(client.take(), kAll);
+    unlink(kB);
+    settle();
     EXPECT_EQ(client.take(), kAll);
 }
 

@@ -73,6 +73,7 @@ AttemptBegin take_begin(ByteReader& in) {
     begin.term.node = in.fixed<NodeId>();
     begin.lookup_end = in.fixed<uint64_t>();
     begin.since = in.fixed<uint64_t>();
+    if (!in.at_end()) begin.client = in.fixed<uint64_t>();
     if (begin.group >= kGroups || begin.term.node == 0) in.fail();
     return begin;
 }
@@ -124,7 +125,9 @@ bool decode_body(std::string_view body, CommandBody& into) {
 }
 
 void append_begin(std::string& frame, uint64_t attempt, const AttemptBegin& begin) {
-    append_request_fields(frame, RequestType::begin, attempt, {}, begin.stream.actor, begin.stream.serial,
+    std::string client;
+    if (begin.client != 0) append_le(client, begin.client);
+    append_request_fields(frame, RequestType::begin, attempt, client, begin.stream.actor, begin.stream.serial,
                           begin.link, begin.group, begin.term.epoch, begin.term.round, begin.term.node,
                           begin.lookup_end, begin.since);
 }

@@ -192,6 +192,7 @@ void LeaderSession::execute(const CommandBody& body) {
     settings.trace.flags = running_->head.trace_flags;
     settings.resp3 = options.is_resp3;
     settings.db = options.db;
+    settings.sender = {link_, begin_.client};
     if (__builtin_expect(options.awaited_entry.has_value(), 0)) {
         running_->awaited.number = std::min(*options.awaited_entry, shared_.leaders.committed(begin_.group));
         running_->replicas = std::make_shared<ReplicaAcks>();

@@ -93,6 +93,9 @@ void CommandStream::transmit(uint64_t number, const Unanswered& command, std::st
     if (frame == nullptr) return;
     if (__builtin_expect(!std::exchange(has_session_, true), 0)) {
         AttemptBegin begin{name_, path_.link, group_, path_.term};
+        if (const PeerLink* const link = shared_.peers.links.find(path_.link);
+            link == nullptr || link->version() >= AttemptBegin::kClientSince)
+            begin.client = client_.state->id;
         uint64_t end = first_number_;
         for (const Unanswered& each : unanswered_) {
             ++end;

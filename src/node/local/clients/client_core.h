@@ -118,6 +118,7 @@ struct ClientCore {
     bool reply_is_pending = false;               // the running command's reply stands in `replies`
     bool reply_is_muted = false;                 // ... and won't be sent (CLIENT REPLY)
     std::deque<uint64_t>* boundaries = nullptr;  // behind each reply's end, counted as Mark::end
+    uint64_t pushes_follow = 0;                  // the number in `replies` that no push may overtake
     ClusterClient cluster;
 
     static constexpr size_t kSmallRead = 1024;

@@ -4,7 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
+
+#include "commands/channels.h"
 
 namespace torc {
 
@@ -14,6 +17,18 @@ class WorkerHost;
 struct ClientCore;
 struct LiveSettings;
 
+/// Learns what the connections of one worker subscribe to, on that worker's thread.
+class SubscriptionObserver {
+  public:
+    virtual ~SubscriptionObserver() = default;
+
+    /// `added` is 1 or -1.
+    virtual void on_subscription(const ClientCore& client, ChannelKind kind, std::string_view name,
+                                 int added) = 0;
+    /// The connection has turned CLIENT TRACKING on.
+    virtual void on_tracking(const ClientCore& client) = 0;
+};
+
 struct ClientThread {
     WorkerHost& host;
     Store& store;
@@ -22,6 +37,8 @@ struct ClientThread {
 
     int64_t now_ms = 0;                   // as of the start of this loop iteration
     std::vector<ClientCore*> dirty = {};  // have output, or changed what they wait for
+
+    SubscriptionObserver* subscriptions = nullptr;  // null on a single server
 };
 
 }  // namespace torc

@@ -88,6 +88,12 @@ struct ForwardSource {
     static constexpr unsigned kTraceShift = 5;
 };
 
+/// The connection for which an executor runs a command.
+struct CommandSender {
+    uint64_t link = 0;    // by which the command came; 0: the connection is on this node
+    uint64_t client = 0;  // its id on its own node; 0: there is none, or it isn't known
+};
+
 struct LinearizableClient;
 
 /// What TORC.WITH or the forwarding node has asked for. It is set before each such command.
@@ -99,6 +105,7 @@ struct RequestOptions {
     bool relayed = false;     // a forward that mustn't go on to a third node
     int64_t deadline_ms = 0;  // cluster time; what hasn't begun by then isn't run. 0: none
     ForwardSource source = {};
+    CommandSender sender = {};
     std::shared_ptr<const ShardSet> walked_shards = nullptr;  // from the prefix kForShards
 };
 

@@ -15,7 +15,9 @@
 namespace torc {
 
 struct ClientCore;
+struct CommandSender;
 struct CommandSpec;
+struct KeyChange;
 struct KeyEvent;
 struct Peer;
 struct Prepared;
@@ -81,6 +83,8 @@ class ClusterHooks {
 
     /// Sends a command's keyspace events to the nodes that have asked for them.
     virtual void relay_events(std::span<const KeyEvent> events) = 0;
+    /// Sends the names of the keys that a command has changed to the nodes with caching clients.
+    virtual void report_changes(std::span<const KeyChange> changes, const CommandSender& sender) = 0;
 
     // ---- keys of several slots (node/routing/coordinator_switch.h)
     /// True if a command that needs several slots would switch the ring to one coordinator.
@@ -92,6 +96,9 @@ class ClusterHooks {
                                              Args args) = 0;
 
     // ---- a connection
+    /// Holds the reply that begins at `mark` until the peers know of the subscriptions that its command has
+    /// changed. ran() does that too.
+    virtual void confirm_subscriptions(ClientCore& client, size_t mark) = 0;
     /// Ends the connection's WATCH, also on another node.
     virtual void end_watch(ClientCore& client) = 0;
     /// Ends what this and other nodes keep for a connection that closes.

@@ -242,7 +242,7 @@ bool ClientCore::after(Outcome outcome, const Prepared& command) {
 bool ClientCore::has_reads_elsewhere() const {
     if (!state->tracking.on.load(std::memory_order_relaxed) || replies == nullptr || replies->empty()) return false;
     const CommandSpec* const last = state->last_command.load(std::memory_order_relaxed);
-    return last == nullptr || (last->flags & kBlocking) == 0;
+    return last == nullptr || (last->flags & kBlocking) == 0 || (!retry.empty() && !cluster.waits_elsewhere);
 }
 
 bool ClientCore::listens_without_leave() {
@@ -263,7 +263,8 @@ void ClientCore::resume() {
     if (!pushed.empty()) {
         // Who published it may have told of a change that isn't in the log yet.
         const Lsn last = worker.node.store->log().last_lsn();
-        if (has_reads_elsewhere()) {
+        if (has_reads_elsewhere() || pushes_follow + replies->size() >= replies->next_number()) {
+            pushes_follow = replies->next_number();
             replies->push_ready(std::move(pushed), last, 0, 0);
         } else {
             output.append(pushed);

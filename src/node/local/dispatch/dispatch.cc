@@ -328,10 +328,7 @@ template <bool kShort>
     run.pages.cold.fetch = nullptr;  // also where no end_fetch() follows: the client may go
     if (__builtin_expect(run.news.any_wish(), 0))
         if (const uint64_t end = publish_effects(worker); end != 0) client.change_end = end;
-    if (__builtin_expect(!run.news.changes.empty(), 0)) {
-        if (worker.node.notifier.has_subscriptions()) relay_events(worker.node, run.news.events);
-        worker.node.notifier.publish(run.news, client.state->id);
-    }
+    if (__builtin_expect(!run.news.changes.empty(), 0)) publish_news(worker, client);
     if (__builtin_expect(client.state->block.kind == Block::Kind::elements, 0))
         begin_key_wait(worker, client, *command.spec, args);
     const Lsn seen = std::max(appended, seen_lsn(worker, command));
@@ -557,9 +554,9 @@ Outcome done_or_blocked(ClientCore& client) {
     if (__builtin_expect(worker.coordinator != nullptr, 0) && !meanwhile) {
         client.reply_is_muted = state.reply_mode != ReplyMode::on;
         const bool caches = state.tracking.on.load(std::memory_order_relaxed);
-        if (__builtin_expect(caches, 0)) worker.node.tracking.may_read(state, spec, args);
+        if (__builtin_expect(caches, 0)) worker.node.tracking.routes(state, spec, args, client.replies->empty());
         const auto ended = route(worker, client, command, usual, mark);
-        if (__builtin_expect(caches, 0) && ended == Outcome::done) worker.node.tracking.ran(state, spec, args, false);
+        if (__builtin_expect(caches, 0) && ended == Outcome::done) TrackingTable::end_command(state, spec);
         if (ended) return *ended;
     }
     if (__builtin_expect((spec.flags & kEndsMonitor) != 0, 0) && state.monitor) {

@@ -11,6 +11,7 @@
 #include "commands/keys/collection_payload.h"
 #include "commands/large_values.h"
 #include "keyspace/key_news.h"
+#include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 
@@ -109,6 +110,16 @@ void add_effects(const CommandThatRan& ran, const KeyNews& news, const FollowerT
     (ran.spec.replicate != nullptr ? ran.spec.replicate : replicate_values)(feed);
 }
 
+/// One worker sends all events to the other nodes, so that those of a key stay in order.
+void relay_events(NodeCore& node, const std::vector<KeyEvent>& events) {
+    const std::lock_guard guard(node.workers_mutex);
+    if (events.empty() || node.workers.empty()) return;
+    WorkerCore* const sender = node.workers.front();
+    sender->host.post([sender, events] {
+        if (sender->coordinator != nullptr) sender->coordinator->relay_events(events);
+    });
+}
+
 }  // namespace
 
 void note_effects(WorkerCore& worker, const CommandThatRan& ran) {
@@ -132,13 +143,13 @@ uint64_t publish_effects(WorkerCore& worker) {
     return worker.effects.empty() ? 0 : worker.node.followers.publish(worker.effects);
 }
 
-void relay_events(NodeCore& node, const std::vector<KeyEvent>& events) {
-    const std::lock_guard guard(node.workers_mutex);
-    if (events.empty() || node.workers.empty()) return;
-    WorkerCore* const sender = node.workers.front();
-    sender->host.post([sender, events] {
-        if (sender->coordinator != nullptr) sender->coordinator->relay_events(events);
-    });
+void publish_news(WorkerCore& worker, const ClientCore& client) {
+    KeyNews& news = worker.run.news;
+    const CommandSender sender =
+        client.feeder == nullptr ? CommandSender{0, client.state->id} : client.cluster.request.sender;
+    if (worker.coordinator != nullptr) worker.coordinator->report_changes(news.changes, sender);
+    if (worker.node.notifier.has_subscriptions()) relay_events(worker.node, news.events);
+    worker.node.notifier.publish(news, sender.link == 0 ? sender.client : 0);
 }
 
 }  // namespace torc

@@ -5,14 +5,12 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
 #include "commands/effects/replica_feed.h"
 
 namespace torc {
 
-struct KeyEvent;
-struct NodeCore;
+struct ClientCore;
 struct WorkerCore;
 
 // ---- These two return at once unless there are Redis replicas.
@@ -22,7 +20,8 @@ void note_effects(WorkerCore& worker, const CommandThatRan& ran);
 /// added.
 uint64_t publish_effects(WorkerCore& worker);
 
-/// Sends keyspace events to the other nodes. One worker sends them all, so that those of a key stay in order.
-void relay_events(NodeCore& node, const std::vector<KeyEvent>& events);
+/// Publishes the command's keyspace events and invalidations, on this node and the others. Call it after the
+/// commit, under the locks.
+void publish_news(WorkerCore& worker, const ClientCore& client);
 
 }  // namespace torc

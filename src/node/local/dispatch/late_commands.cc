@@ -218,6 +218,8 @@ Outcome resume_late_commands(WorkerCore& worker, ClientCore& client) {
         if (!pending.has_started) start_job(worker, client, pending);
         if (!pending.job->is_done.load()) return wait(client);
         run_and_reply(worker, client, pending);
+        if (worker.coordinator != nullptr && client.state->reply_mode == ReplyMode::on)
+            worker.coordinator->confirm_subscriptions(client, mark);
     }
     client.late = nullptr;
     finish_early_reply(client, mark);

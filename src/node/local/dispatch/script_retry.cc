@@ -33,7 +33,7 @@ bool hold_message(WorkerCore& worker, ClientCore& client, const CommandSpec& spe
     // Only a shard channel is routed like a key.
     const ChannelKind kind = spec.keys.empty() ? ChannelKind::channel : ChannelKind::shard;
     held_messages.messages.push_back({kind, std::string(args[1]), std::string(args[2])});
-    client.reply.integer(static_cast<int64_t>(worker.node.channels.receivers(kind, args[1])));
+    client.reply.integer(static_cast<int64_t>(worker.node.channels.receivers(*client.state, kind, args[1])));
     return true;
 }
 

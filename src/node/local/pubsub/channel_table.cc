@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <mutex>
 #include <optional>
+#include <utility>
 
 #include "base/buffer.h"
 #include "base/text/glob.h"
 #include "commands/client_state.h"
+#include "node/local/clients/client_core.h"
 #include "node/local/clients/client_registry.h"
 #include "node/local/clients/inbox.h"
 #include "resp/reply.h"
@@ -16,37 +18,46 @@ namespace torc {
 /// Encodes a message for RESP2 or RESP3 when the first subscriber needs that form.
 class ChannelTable::Message {
   public:
-    Message(std::string_view what, std::string_view pattern, std::string_view channel, std::string_view text)
-        : what_(what), pattern_(pattern), channel_(channel), text_(text) {}
+    /// `kind` and `name` are those of the subscription.
+    Message(ChannelKind kind, std::string_view name, std::string_view channel, std::string_view text)
+        : kind_(kind), name_(name), channel_(channel), text_(text) {}
+
+    void send(const Listener& to) const {
+        to.inbox->post(encoded(to.client->protocol.load(std::memory_order_relaxed)));
+    }
+
+  private:
+    static constexpr std::string_view kWords[kChannelKinds] = {"message", "pmessage", "smessage"};
 
     std::string_view encoded(int protocol) const {
         std::optional<Buffer>& bytes = protocol == 3 ? resp3_ : resp2_;
         if (!bytes) {
             bytes.emplace();
             ReplyWriter writer(*bytes, protocol);
-            writer.push(pattern_.empty() ? 3 : 4);
-            writer.bulk(what_);
-            if (!pattern_.empty()) writer.bulk(pattern_);
+            writer.push(kind_ == ChannelKind::pattern ? 4 : 3);
+            writer.bulk(kWords[static_cast<size_t>(kind_)]);
+            if (kind_ == ChannelKind::pattern) writer.bulk(name_);
             writer.bulk(channel_);
             writer.bulk(text_);
         }
         return bytes->view();
     }
 
-  private:
-    std::string_view what_, pattern_, channel_, text_;
+    ChannelKind kind_;
+    std::string_view name_, channel_, text_;
     mutable std::optional<Buffer> resp2_, resp3_;
 };
 
-size_t ChannelTable::send(const std::vector<Listener>& to, const Message& message) {
-    for (const Listener& listener : to)
-        listener.inbox->post(message.encoded(listener.client->protocol.load(std::memory_order_relaxed)));
-    return to.size();
+void ChannelTable::report(const ClientState& client, ChannelKind kind, std::string_view name, int added) {
+    const ClientCore& core = clients_.core_of(client);
+    if (core.thread.subscriptions != nullptr && core.feeder == nullptr)
+        core.thread.subscriptions->on_subscription(core, kind, name, added);
 }
 
 void ChannelTable::listen(ClientState& client, ChannelKind kind, std::string_view name) {
     auto inbox = clients_.inbox_of(client.id);
     if (inbox == nullptr) return;
+    report(client, kind, name, 1);
     std::unique_lock guard(mutex_);
     Table& channels = table(kind);
     auto found = channels.find(name);
@@ -56,6 +67,7 @@ void ChannelTable::listen(ClientState& client, ChannelKind kind, std::string_vie
 }
 
 void ChannelTable::leave(ClientState& client, ChannelKind kind, std::string_view name) {
+    report(client, kind, name, -1);
     std::unique_lock guard(mutex_);
     Table& channels = table(kind);
     const auto found = channels.find(name);
@@ -74,27 +86,53 @@ void ChannelTable::forget(ClientState& client) {
             leave(client, static_cast<ChannelKind>(kind), name);
 }
 
-size_t ChannelTable::publish(ChannelKind kind, std::string_view channel, std::string_view message) {
-    if (listeners_.load(std::memory_order_relaxed) == 0) return 0;
-    std::shared_lock guard(mutex_);
-    size_t receivers = 0;
-    const Table& channels = table(kind);
-    if (const auto found = channels.find(channel); found != channels.end())
-        receivers +=
-            send(found->second, {kind == ChannelKind::shard ? "smessage" : "message", {}, channel, message});
-    if (kind != ChannelKind::channel) return receivers;
+template <class Visit>
+void ChannelTable::for_each_match(ChannelKind kind, std::string_view channel, const Visit& visit) const {
+    if (listeners_.load(std::memory_order_relaxed) == 0) return;
+    const std::shared_lock guard(mutex_);
+    if (const auto found = table(kind).find(channel); found != table(kind).end())
+        visit(kind, channel, found->second);
+    if (kind != ChannelKind::channel) return;
     for (const auto& [pattern, all] : table(ChannelKind::pattern))
-        if (glob_matches(pattern, channel)) receivers += send(all, {"pmessage", pattern, channel, message});
-    return receivers;
+        if (glob_matches(pattern, channel)) visit(ChannelKind::pattern, pattern, all);
 }
 
-size_t ChannelTable::receivers(ChannelKind kind, std::string_view channel) const {
-    if (listeners_.load(std::memory_order_relaxed) == 0) return 0;
-    size_t count = listeners(kind, channel);
-    if (kind != ChannelKind::channel) return count;
-    const std::shared_lock guard(mutex_);
-    for (const auto& [pattern, all] : table(ChannelKind::pattern))
-        if (glob_matches(pattern, channel)) count += all.size();
+size_t ChannelTable::publish(ChannelKind kind, std::string_view channel, std::string_view message) {
+    size_t count = 0;
+    for_each_match(kind, channel, [&](ChannelKind matched, std::string_view name, const auto& all) {
+        const Message encoded(matched, name, channel, message);
+        for (const Listener& listener : all) encoded.send(listener);
+        count += all.size();
+    });
+    return count;
+}
+
+void ChannelTable::publish_event_of(NodeId peer, std::string_view channel, std::string_view message) {
+    const auto deliver = [&](ChannelKind kind, std::string_view name, const std::vector<Listener>& all) {
+        const Message encoded(kind, name, channel, message);
+        for (const Listener& listener : all) {
+            const bool hears_it_there =
+                listener.client->port_view == PortView::cluster_node ||
+                (listener.is_on_every_node && remote_.has_subscriber(peer, kind, name));
+            if (!hears_it_there) encoded.send(listener);
+        }
+    };
+    for_each_match(ChannelKind::channel, channel, deliver);
+}
+
+bool ChannelTable::counts_all_nodes(const ClientState& asker) const {
+    return is_one_redis() && asker.port_view != PortView::cluster_node;
+}
+
+size_t ChannelTable::remote_receivers(const ClientState& asker, ChannelKind kind,
+                                      std::string_view channel) const {
+    return counts_all_nodes(asker) ? remote_.receivers(kind, channel) : 0;
+}
+
+size_t ChannelTable::receivers(const ClientState& asker, ChannelKind kind, std::string_view channel) const {
+    size_t count = remote_receivers(asker, kind, channel);
+    for_each_match(kind, channel,
+                   [&](ChannelKind, std::string_view, const auto& all) { count += all.size(); });
     return count;
 }
 
@@ -103,9 +141,12 @@ std::string ChannelTable::take_own(ClientState& client) {
     return inbox == nullptr ? std::string() : inbox->take();
 }
 
-std::vector<std::string> ChannelTable::names(ChannelKind kind, std::string_view matching) const {
+std::vector<std::string> ChannelTable::names(const ClientState& asker, ChannelKind kind,
+                                             std::string_view matching) const {
     std::shared_lock guard(mutex_);
     std::vector<std::string> found;
+    if (counts_all_nodes(asker)) found = remote_.names(kind, matching);
+    std::erase_if(found, [&](const std::string& name) { return table(kind).contains(name); });
     for (const auto& [name, all] : table(kind))
         if (matching.empty() || glob_matches(matching, name)) found.push_back(name);
     return found;
@@ -116,11 +157,37 @@ size_t ChannelTable::size(ChannelKind kind) const {
     return table(kind).size();
 }
 
-size_t ChannelTable::listeners(ChannelKind kind, std::string_view name) const {
-    std::shared_lock guard(mutex_);
-    const Table& channels = table(kind);
-    const auto found = channels.find(name);
-    return found == channels.end() ? 0 : found->second.size();
+size_t ChannelTable::listeners(const ClientState& asker, ChannelKind kind, std::string_view name) const {
+    const std::shared_lock guard(mutex_);
+    // Socket.IO adds up the answers of all nodes that ioredis knows, and ioredis sends READONLY to replicas.
+    // The primary's answer has these subscribers already.
+    if (cluster_.is_replica && asker.port_view == PortView::mixed && asker.readonly) return 0;
+    const auto found = table(kind).find(name);
+    const size_t own = found == table(kind).end() ? 0 : found->second.size();
+    return own + (counts_all_nodes(asker) ? remote_.count(kind, name) : 0);
+}
+
+void ChannelTable::follow(const Cluster& cluster) {
+    if (const std::shared_lock guard(mutex_); cluster == cluster_) return;
+    const std::unique_lock guard(mutex_);
+    if (cluster.version < cluster_.version) return;
+    cluster_ = cluster;
+    remote_.set_live_peers(cluster.live_peers);
+    const bool was_one_redis =
+        is_one_redis_.exchange(cluster.has_one_coordinator || cluster.has_cluster_port);
+    if (!was_one_redis && cluster.has_one_coordinator && !cluster.live_peers.empty())
+        mark_listeners_on_every_node();
+}
+
+void ChannelTable::mark_listeners_on_every_node() {
+    for (const ChannelKind kind : {ChannelKind::channel, ChannelKind::pattern}) {
+        for (auto& named : table(kind)) {
+            const bool is_on_every_node = std::ranges::all_of(cluster_.live_peers, [&](NodeId peer) {
+                return remote_.has_subscriber(peer, kind, named.first);
+            });
+            for (Listener& listener : named.second) listener.is_on_every_node = is_on_every_node;
+        }
+    }
 }
 
 }  // namespace torc

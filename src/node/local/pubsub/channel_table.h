@@ -1,6 +1,9 @@
 // The subscriptions of this node's connections. A message is encoded once per protocol version and put into
 // each subscriber's inbox, which its own thread sends. A slow subscriber delays no other, and is closed at
 // its output limit.
+//
+// On a cluster the table also decides which connections count the other nodes' subscribers and hear their
+// keyspace events (docs/cluster/clients.md).
 #pragma once
 
 #include <atomic>
@@ -10,6 +13,7 @@
 #include <unordered_map>
 
 #include "commands/channels.h"
+#include "node/local/pubsub/remote_subscribers.h"
 
 namespace torc {
 
@@ -24,20 +28,42 @@ class ChannelTable final : public Channels {
     void leave(ClientState& client, ChannelKind kind, std::string_view name) override;
     size_t publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
     std::string take_own(ClientState& client) override;
-    std::vector<std::string> names(ChannelKind kind, std::string_view matching) const override;
-    size_t listeners(ChannelKind kind, std::string_view name) const override;
+    size_t remote_receivers(const ClientState& asker, ChannelKind kind,
+                            std::string_view channel) const override;
+    std::vector<std::string> names(const ClientState& asker, ChannelKind kind,
+                                   std::string_view matching) const override;
+    size_t listeners(const ClientState& asker, ChannelKind kind, std::string_view name) const override;
 
-    /// The number that publish() would return.
-    size_t receivers(ChannelKind kind, std::string_view channel) const;
-    /// Returns the number of names that have subscribers.
+    /// The reply that PUBLISH would give.
+    size_t receivers(const ClientState& asker, ChannelKind kind, std::string_view channel) const;
+    /// Returns the number of names that have subscribers on this node.
     size_t size(ChannelKind kind) const;
     /// Removes the subscriptions of a connection that closes.
     void forget(ClientState& client);
+
+    // ---- on a cluster
+    struct Cluster {
+        uint64_t version = 0;  // of the topology
+        bool has_one_coordinator = false, has_cluster_port = false;
+        bool is_replica = false;  // cluster clients see another node as the only primary
+        std::vector<NodeId> live_peers;
+        friend bool operator==(const Cluster&, const Cluster&) = default;
+    };
+    /// Ignores an older version than the last.
+    void follow(const Cluster& cluster);
+    /// True if the usual port counts the subscribers of all nodes, and publishes the events of all keys.
+    bool is_one_redis() const { return is_one_redis_.load(std::memory_order_relaxed); }
+    RemoteSubscribers& remote() { return remote_; }
+    /// Delivers a keyspace event of a command that ran on the peer.
+    void publish_event_of(NodeId peer, std::string_view channel, std::string_view message);
 
   private:
     struct Listener {
         ClientState* client;
         std::shared_ptr<Inbox> inbox;
+        /// All nodes had a subscriber of this name at the switch to one coordinator. They may belong to one
+        /// cluster client, which must still hear each event once.
+        bool is_on_every_node = false;
     };
     struct Hash : std::hash<std::string_view> {
         using is_transparent = void;
@@ -47,12 +73,20 @@ class ChannelTable final : public Channels {
 
     Table& table(ChannelKind kind) { return tables_[static_cast<size_t>(kind)]; }
     const Table& table(ChannelKind kind) const { return tables_[static_cast<size_t>(kind)]; }
-    static size_t send(const std::vector<Listener>& to, const Message& message);
+    /// Calls `visit(kind, name, listeners)` for each name that a message to the channel reaches.
+    template <class Visit>
+    void for_each_match(ChannelKind kind, std::string_view channel, const Visit& visit) const;
+    bool counts_all_nodes(const ClientState& asker) const;
+    void mark_listeners_on_every_node();
+    void report(const ClientState& client, ChannelKind kind, std::string_view name, int added);
 
     ClientRegistry& clients_;
     std::atomic<size_t> listeners_{0};  // of all kinds: publishing to nobody takes no lock
     mutable std::shared_mutex mutex_;
     Table tables_[kChannelKinds];
+    Cluster cluster_;
+    std::atomic<bool> is_one_redis_{false};
+    RemoteSubscribers remote_;
 };
 
 }  // namespace torc

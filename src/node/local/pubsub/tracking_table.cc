@@ -22,9 +22,20 @@ void TrackingTable::begin(ClientState& client) {
     if (broadcasts)
         for (const std::string& prefix : client.tracking.prefixes) listeners_.emplace(prefix, client.id);
     client.tracking.on = true;
-    interests_.fetch_or(interest_);
-    // visit() skips the node's own connections.
-    if (peers_ != nullptr) clients_.visit(client.id, [this](ClientCore&) { peers_->has_clients(true); });
+    const ClientCore& core = clients_.core_of(client);
+    if (core.feeder != nullptr) return;  // the node's own connections get no invalidations
+    update_interest();
+    if (core.thread.subscriptions != nullptr) core.thread.subscriptions->on_tracking(core);
+}
+
+/// On a cluster the flag also depends on the clients of other nodes.
+void TrackingTable::update_interest() {
+    if (peers_ != nullptr)
+        peers_->has_clients(!tracking_.empty());
+    else if (tracking_.empty())
+        interests_.fetch_and(~static_cast<unsigned>(KeyNews::kChanges));
+    else
+        interests_.fetch_or(KeyNews::kChanges);
 }
 
 void TrackingTable::end(ClientState& client) {
@@ -34,30 +45,49 @@ void TrackingTable::end(ClientState& client) {
     tracking_.erase(client.id);
     std::erase_if(listeners_, [&](const auto& one) { return one.second == client.id; });
     if (!tracking_.empty()) return;
-    interests_.fetch_and(~static_cast<unsigned>(KeyNews::kChanges));
+    update_interest();
     forget_all();
 }
 
 void TrackingTable::ran(ClientState& client, const CommandSpec& spec, Args args, bool inside_another) {
-    TrackingChoice& choice = client.tracking;
+    note_own_write(client, spec, args);
     // A script's reads are tracked through the commands that it runs.
-    if ((spec.flags & kReadonly) != 0 && !runs_lua(spec) && choice.keeps_reads()) {
+    if ((spec.flags & kReadonly) != 0 && !runs_lua(spec) && client.tracking.keeps_reads()) {
         std::vector<KeyPosition> positions;
         find_keys(spec, args, positions);
         for (const KeyPosition& position : positions)
             remember(client, args[static_cast<size_t>(position.index)]);
     }
-    // CLIENT CACHING applies to one command or transaction.
-    if (!inside_another && !client.in_multi && (spec.flags & kKeepsCaching) == 0)
-        choice.caching = TrackingChoice::Caching::unsaid;
+    if (!inside_another) end_command(client, spec);
 }
 
-void TrackingTable::may_read(ClientState& client, const CommandSpec& spec, Args args) {
+void TrackingTable::end_command(ClientState& client, const CommandSpec& spec) {
+    if (!client.in_multi && (spec.flags & kKeepsCaching) == 0)
+        client.tracking.caching = TrackingChoice::Caching::unsaid;
+}
+
+void TrackingTable::note_own_write(const ClientState& client, const CommandSpec& spec, Args args) {
+    if (!client.tracking.no_loop || (spec.flags & kWrite) == 0) return;
+    std::vector<KeyPosition> positions;
+    find_keys(spec, args, positions);
+    for (const KeyPosition& position : positions) {
+        const std::string_view key = args[static_cast<size_t>(position.index)];
+        Part& part = part_of(key);
+        const std::lock_guard guard(part.mutex);
+        const auto found = part.readers.find(key);
+        if (found == part.readers.end()) continue;
+        const auto own = std::ranges::find(found->second, client.id, &Reader::client);
+        if (own != found->second.end()) own->outlasts_own_change = false;
+    }
+}
+
+void TrackingTable::routes(ClientState& client, const CommandSpec& spec, Args args, bool is_alone) {
+    if (is_alone) note_own_write(client, spec, args);
     if (!client.tracking.keeps_reads()) return;
     if (runs_queue(spec)) {
         for (const QueuedCommand& queued : client.queue)
-            may_read(client, *queued.spec,
-                     std::vector<std::string_view>(queued.words.begin(), queued.words.end()));
+            routes(client, *queued.spec,
+                   std::vector<std::string_view>(queued.words.begin(), queued.words.end()), false);
         return;
     }
     if ((spec.flags & (kReadonly | kRunsCommands)) == 0) return;
@@ -67,7 +97,7 @@ void TrackingTable::may_read(ClientState& client, const CommandSpec& spec, Args 
 }
 
 void TrackingTable::remember(const ClientState& client, std::string_view key) {
-    const uint64_t period = client.tracking.period.load(std::memory_order_relaxed);
+    const Reader reader{client.id, client.tracking.period, client.tracking.no_loop};
     Part& part = part_of(key);
     {
         const std::lock_guard guard(part.mutex);
@@ -78,10 +108,10 @@ void TrackingTable::remember(const ClientState& client, std::string_view key) {
         }
         if (const auto known = std::ranges::find(found->second, client.id, &Reader::client);
             known != found->second.end()) {
-            known->period = period;
+            *known = reader;
             return;
         }
-        found->second.push_back({client.id, period});
+        found->second.push_back(reader);
         items_.fetch_add(1, std::memory_order_relaxed);
     }
     const uint64_t max_keys = max_keys_.load(std::memory_order_relaxed);
@@ -121,12 +151,12 @@ void TrackingTable::tell(std::span<const KeyChange> changes, uint64_t by) {
     if (any) invalidate_by_prefix(changes, by);
 }
 
-void TrackingTable::tell_changed(std::span<const std::string_view> keys) {
+void TrackingTable::tell_changed(std::span<const std::string_view> keys, uint64_t by) {
     if (!any()) return;
     std::vector<KeyChange> changes;
     for (const std::string_view key : keys)
         changes.push_back({KeyChange::What::changed, 0, std::string(key)});
-    tell(changes, 0);
+    tell(changes, by);
 }
 
 bool TrackingTable::any() const {
@@ -141,10 +171,16 @@ void TrackingTable::invalidate_for_readers(std::string_view key, uint64_t by) {
         const std::lock_guard guard(part.mutex);
         const auto found = part.readers.find(key);
         if (found == part.readers.end()) return;
-        readers = std::move(found->second);
-        part.readers.erase(found);
-        keys_.fetch_sub(1, std::memory_order_relaxed);
-        items_.fetch_sub(readers.size(), std::memory_order_relaxed);
+        readers.swap(found->second);
+        const auto own = std::ranges::find(readers, by, &Reader::client);
+        const bool keeps_own = own != readers.end() && own->outlasts_own_change;
+        if (keeps_own) {
+            found->second.push_back(*own);
+        } else {
+            part.readers.erase(found);
+            keys_.fetch_sub(1, std::memory_order_relaxed);
+        }
+        items_.fetch_sub(readers.size() - (keeps_own ? 1 : 0), std::memory_order_relaxed);
     }
     const std::vector<std::string_view> keys = {key};
     for (const Reader& reader : readers) send(reader, &keys, by);
@@ -190,7 +226,7 @@ void TrackingTable::send(Reader reader, const std::vector<std::string_view>* key
     uint64_t target = 0;
     clients_.visit(client, [&](ClientCore& core) {
         const TrackingChoice& choice = core.state->tracking;
-        const bool is_own_change = client == by && choice.no_loop;  // then this is its own thread
+        const bool is_own_change = client == by && choice.no_loop;
         const bool is_current = reader.period == kAnyPeriod || reader.period == choice.period;
         if (!choice.on || !is_current || is_own_change) return;
         const uint64_t redirect = choice.redirect;

@@ -39,19 +39,19 @@ class TrackingTable final : public Tracking {
 
     /// Records the keys that a command has read, if its client caches them.
     void ran(ClientState& client, const CommandSpec& spec, Args args, bool inside_another);
-    /// Records the keys of a command that may run on another node.
-    void may_read(ClientState& client, const CommandSpec& spec, Args args);
+    /// Records the keys of a command that may run on another node. `is_alone` means that all earlier commands
+    /// of the client have their replies.
+    void routes(ClientState& client, const CommandSpec& spec, Args args, bool is_alone);
+    /// Uses up CLIENT CACHING, which applies to one command or transaction. ran() does that too.
+    static void end_command(ClientState& client, const CommandSpec& spec);
     /// Sends invalidations. `by` is the id of the connection that made the changes, or 0.
     void tell(std::span<const KeyChange> changes, uint64_t by);
     /// Sends invalidations for changes that a cluster's nodes report
     /// (keyspace/cluster_state/tracking_peers.h).
-    void tell_changed(std::span<const std::string_view> keys);
+    void tell_changed(std::span<const std::string_view> keys, uint64_t by);
     void invalidate_all();
     /// Call it before any client connects.
-    void is_on_cluster(TrackingPeers& peers) {
-        interest_ = 0;
-        peers_ = &peers;
-    }
+    void is_on_cluster(TrackingPeers& peers) { peers_ = &peers; }
 
     bool any() const;
 
@@ -67,6 +67,9 @@ class TrackingTable final : public Tracking {
     struct Reader {
         uint64_t client = 0;
         uint64_t period = 0;  // TrackingChoice::period at the time of the read
+        /// Under NOLOOP: no write of the client follows its read. The report of an earlier write may still
+        /// come, and must not end the tracking of a value that the client keeps.
+        bool outlasts_own_change = false;
     };
     static constexpr uint64_t kAnyPeriod = UINT64_MAX;
     struct Part {
@@ -77,6 +80,8 @@ class TrackingTable final : public Tracking {
 
     Part& part_of(std::string_view key) { return parts_[std::hash<std::string_view>{}(key) % kParts]; }
     void remember(const ClientState& client, std::string_view key);
+    void note_own_write(const ClientState& client, const CommandSpec& spec, Args args);
+    void update_interest();  // mutex_ is held
     void make_room();
     void forget_all();
     void invalidate_for_readers(std::string_view key, uint64_t by);
@@ -90,7 +95,6 @@ class TrackingTable final : public Tracking {
     UserTable& users_;
     TrackingPeers* peers_ = nullptr;  // null without a cluster
     std::atomic<unsigned>& interests_;
-    unsigned interest_ = KeyNews::kChanges;
     std::atomic<uint64_t> max_keys_{0};
     std::atomic<size_t> keys_{0}, items_{0};
     std::atomic<size_t> next_part_{0};  // the next to evict from

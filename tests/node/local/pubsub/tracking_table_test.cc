@@ -20,6 +20,16 @@ TEST_F(ClientTracking, AKeyThatWasReadIsToldOnce) {
     EXPECT_EQ(reader.take(), "");
 }
 
+TEST_F(ClientTracking, NoloopTracksAReadBehindTheClientsOwnWrite) {
+    start();
+    Connection& reader = connect();
+    for (const char* command :
+         {"HELLO 3", "CLIENT TRACKING ON NOLOOP", "MULTI", "GET a", "MSET a 1 b 1", "GET b", "EXEC"})
+        reader(command);
+    connect()("MSET a 2 b 2");
+    EXPECT_EQ(reader.take(), ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nb\r\n");
+}
+
 TEST_F(ClientTracking, ReadsAreForgottenWhenTrackingIsTurnedOff) {
     start();
     Connection& reader = connect();

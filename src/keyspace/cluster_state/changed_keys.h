@@ -1,0 +1,55 @@
+// Finds the merges that caching clients must hear of (tracking_peers.h).
+//
+// The node that runs a write reports it, which invalidates whatever was read before. But a copy that the
+// write hasn't reached yet may hand out the old value again. So a merge is reported too if this node has
+// served the key since the write was made. Keys share their read times by hash, which can only add reports.
+//
+// Thread-safe. The reads and merges of one key are ordered by its shard's lock.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace torc {
+
+class ChangedKeys {
+  public:
+    /// Covers the lead of a write's stamp over the time (invariant 14), and the skew between nodes.
+    static constexpr int64_t kMarginMs = 1500;
+
+    /// Keeps `flag` set in `flags` while wanted(). Call it before any other thread uses the object.
+    void mirror_in(std::atomic<unsigned>& flags, unsigned flag) {
+        flags_ = &flags;
+        flag_ = flag;
+    }
+    void want(bool wanted);
+    /// True while some client of the cluster uses client-side caching.
+    bool wanted() const { return wanted_.load(std::memory_order_relaxed); }
+    /// All merges are reported while `has_older_peer`, because such a node relies on that.
+    void on_tick(int64_t now_ms, bool has_older_peer);
+
+    /// Times are those of the cluster.
+    void note_read(uint64_t key_hash, int64_t now_ms);
+    /// `written_ms` is the time of the newest write in the old or the new copy.
+    void note_merge(std::string_view key, uint64_t key_hash, int64_t written_ms);
+    /// Returns the keys to report.
+    std::vector<std::string> take();
+
+  private:
+    static constexpr size_t kReadTimes = 16'384;
+
+    std::atomic<unsigned>* flags_ = nullptr;
+    unsigned flag_ = 0;
+    std::atomic<bool> wanted_{false}, reports_all_{false};
+    std::atomic<int64_t> now_ms_{0};
+    std::array<std::atomic<int64_t>, kReadTimes> read_ms_{};  // 0: never
+    std::mutex mutex_;
+    std::vector<std::string> keys_;
+};
+
+}  // namespace torc

@@ -1,0 +1,95 @@
+#include "node/local/pubsub/remote_subscribers.h"
+
+#include <algorithm>
+#include <iterator>
+#include <mutex>
+
+#include "base/text/glob.h"
+
+namespace torc {
+
+static_assert(SubscribersMessage::kKinds == kChannelKinds);
+
+void RemoteSubscribers::apply(NodeId peer, const SubscribersMessage& message) {
+    const SubscribersMessage::Source& source = message.source;
+    const PeerThread thread{peer, source.thread};
+    const std::unique_lock guard(mutex_);
+    was_used_.store(true, std::memory_order_relaxed);
+    if (auto& known = sources_.try_emplace(thread, source).first->second; known != source) {
+        if (known.actor == source.actor && known.link > source.link) return;
+        known = source;
+        erase_counts(thread);
+    }
+    for (const SubscribersMessage::Entry& entry : message.entries) {
+        Table& by_name = tables_[entry.kind];
+        const auto named = by_name.try_emplace(std::string(entry.name)).first;
+        int64_t& subscribers = named->second[thread];
+        subscribers += entry.added;
+        if (subscribers <= 0) named->second.erase(thread);
+        if (named->second.empty()) by_name.erase(named);
+    }
+}
+
+void RemoteSubscribers::drop(NodeId peer, const SubscribersMessage::Source& source) {
+    const std::unique_lock guard(mutex_);
+    const auto known = sources_.find({peer, source.thread});
+    if (known == sources_.end() || known->second != source) return;
+    erase_counts(known->first);
+    sources_.erase(known);
+}
+
+void RemoteSubscribers::erase_counts(PeerThread thread) {
+    for (Table& by_name : tables_) {
+        for (auto named = by_name.begin(); named != by_name.end();) {
+            named->second.erase(thread);
+            named = named->second.empty() ? by_name.erase(named) : std::next(named);
+        }
+    }
+}
+
+void RemoteSubscribers::set_live_peers(std::vector<NodeId> peers) {
+    std::ranges::sort(peers);
+    const std::unique_lock guard(mutex_);
+    live_peers_ = std::move(peers);
+}
+
+size_t RemoteSubscribers::sum(const Counts& counts) const {
+    size_t total = 0;
+    for (const auto& [thread, subscribers] : counts)
+        if (std::ranges::binary_search(live_peers_, thread.first)) total += static_cast<size_t>(subscribers);
+    return total;
+}
+
+size_t RemoteSubscribers::count(ChannelKind kind, std::string_view name) const {
+    const std::shared_lock guard(mutex_);
+    const auto named = table(kind).find(name);
+    return named == table(kind).end() ? 0 : sum(named->second);
+}
+
+size_t RemoteSubscribers::receivers(ChannelKind kind, std::string_view channel) const {
+    if (!was_used_.load(std::memory_order_relaxed)) return 0;
+    size_t total = count(kind, channel);
+    if (kind != ChannelKind::channel) return total;
+    const std::shared_lock guard(mutex_);
+    for (const auto& [pattern, counts] : table(ChannelKind::pattern))
+        if (glob_matches(pattern, channel)) total += sum(counts);
+    return total;
+}
+
+std::vector<std::string> RemoteSubscribers::names(ChannelKind kind, std::string_view matching) const {
+    const std::shared_lock guard(mutex_);
+    std::vector<std::string> found;
+    for (const auto& [name, counts] : table(kind))
+        if (sum(counts) != 0 && (matching.empty() || glob_matches(matching, name))) found.push_back(name);
+    return found;
+}
+
+bool RemoteSubscribers::has_subscriber(NodeId peer, ChannelKind kind, std::string_view name) const {
+    const std::shared_lock guard(mutex_);
+    const auto named = table(kind).find(name);
+    if (named == table(kind).end()) return false;
+    const auto first = named->second.lower_bound(PeerThread{peer, 0});
+    return first != named->second.end() && first->first.first == peer;
+}
+
+}  // namespace torc

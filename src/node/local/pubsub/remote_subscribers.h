@@ -1,0 +1,61 @@
+// The numbers of subscribers on the other nodes, as those report them (node/peers/subscriber_sync.h).
+//
+// Each I/O thread of a peer reports its own connections on its own link. A new link begins with all of them,
+// so it replaces whatever the thread has reported before.
+//
+// Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <boost/container/flat_map.hpp>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <shared_mutex>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "bus/bus_message.h"
+#include "commands/channels.h"
+
+namespace torc {
+
+class RemoteSubscribers {
+  public:
+    /// Ignores a message of a link that its thread has replaced.
+    void apply(NodeId peer, const SubscribersMessage& message);
+    /// Forgets what came by a link that is gone.
+    void drop(NodeId peer, const SubscribersMessage::Source& source);
+    /// Only the subscribers of these peers count. The others' are kept, since their links may survive.
+    void set_live_peers(std::vector<NodeId> peers);
+
+    size_t count(ChannelKind kind, std::string_view name) const;
+    /// Counts the subscriptions that a message would reach, by name or by pattern.
+    size_t receivers(ChannelKind kind, std::string_view channel) const;
+    /// Returns the subscribed names that match the glob pattern. An empty pattern matches all.
+    std::vector<std::string> names(ChannelKind kind, std::string_view matching) const;
+    bool has_subscriber(NodeId peer, ChannelKind kind, std::string_view name) const;
+
+  private:
+    struct Hash : std::hash<std::string_view> {
+        using is_transparent = void;
+    };
+    using PeerThread = std::pair<NodeId, uint16_t>;
+    using Counts = boost::container::flat_map<PeerThread, int64_t>;  // all are positive
+    using Table = std::unordered_map<std::string, Counts, Hash, std::equal_to<>>;
+
+    const Table& table(ChannelKind kind) const { return tables_[static_cast<size_t>(kind)]; }
+    size_t sum(const Counts& counts) const;
+    void erase_counts(PeerThread thread);
+
+    std::atomic<bool> was_used_{false};  // until then, publishing takes no lock
+    mutable std::shared_mutex mutex_;
+    std::vector<NodeId> live_peers_;
+    std::map<PeerThread, SubscribersMessage::Source> sources_;
+    Table tables_[kChannelKinds];
+};
+
+}  // namespace torc

@@ -1,0 +1,111 @@
+#include "node/peers/invalidation_relay.h"
+
+#include <string>
+
+#include "node/local/pubsub/tracking_table.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kRenewTrackingMs = 1000;
+/// When more key names than this changed at once, the peers' clients flush their caches instead.
+constexpr size_t kMaxInvalidationBytes = size_t{1} << 20;
+/// So do the clients of a peer with more unsent bytes.
+constexpr size_t kMaxQueuedForInvalidations = size_t{32} << 20;
+
+}  // namespace
+
+void InvalidationRelay::subscribe(PeerLink& link) {
+    if (link.version() >= TrackingMessage::kSince)
+        append_message(links_.frame_of(link), TrackingMessage{true});
+}
+
+void InvalidationRelay::subscribe_everywhere() {
+    cluster_.tracking_peers.expect_first_answers_by(clock_.now_ms() + confirm_timeout_ms(clock_));
+    for (const auto& [peer, link] : links_.all_dialled()) subscribe(*link);
+}
+
+void InvalidationRelay::on_link_up(PeerLink& link) {
+    if (!tracking_.any()) return;
+    on_link_down(link.peer);  // no client has waited for this link
+    subscribe(link);
+}
+
+void InvalidationRelay::on_link_down(NodeId peer) {
+    if (cluster_.tracking_peers.lose(peer)) tracking_.invalidate_all();
+}
+
+/// A subscription only ends by lapsing. A message that ended it could overtake another worker's new one.
+void InvalidationRelay::on_timer(int64_t wall_ms) {
+    cluster_.changed_keys.on_tick(wall_ms, links_.peer_older_than(WrittenMessage::kSince) != nullptr);
+    if (clock_.now_ms() - renewed_ms_ < kRenewTrackingMs) return;
+    renewed_ms_ = clock_.now_ms();
+    cluster_.tracking_peers.forget_silent(renewed_ms_);
+    if (!tracking_.any()) return;
+    subscribe_everywhere();
+    if (cluster_.tracking_peers.lose_silent(renewed_ms_ - kRenewTrackingMs - clock_.request_timeout_ms()))
+        tracking_.invalidate_all();
+}
+
+void InvalidationRelay::report(std::span<const KeyChange> changes, CommandSender sender) {
+    if (!cluster_.changed_keys.wanted()) return;
+    ChangedMessage message;
+    for (const KeyChange& change : changes)
+        if (change.what != KeyChange::What::missed && change.what != KeyChange::What::named)
+            message.keys.emplace_back(change.key);
+    if (!message.keys.empty()) send(message, sender);
+}
+
+void InvalidationRelay::report_merges() {
+    const std::vector<std::string> keys = cluster_.changed_keys.take();
+    if (keys.empty()) return;
+    const ChangedMessage message{{keys.begin(), keys.end()}};
+    tracking_.tell_changed(message.keys, 0);
+    send(message, {});
+}
+
+/// The sender's node gets the report on the link of the reply, so that it arrives before the client goes on.
+void InvalidationRelay::send(const ChangedMessage& message, CommandSender sender) {
+    size_t bytes = 0;
+    for (const std::string_view key : message.keys) bytes += key.size() + sizeof(uint32_t);
+    PeerLink* const back = links_.find(sender.link);
+    for (const NodeId peer : cluster_.tracking_peers.to_tell()) {
+        const bool has_sent_it =
+            back != nullptr && back->peer == peer && back->version() >= WrittenMessage::kSince;
+        PeerLink* const link = has_sent_it ? back : links_.dialled(peer);
+        if (link == nullptr || link->socket->backlog_bytes() >= kMaxQueuedForInvalidations ||
+            bytes >= kMaxInvalidationBytes)
+            cluster_.tracking_peers.missed(peer);
+        else if (has_sent_it)
+            append_message(links_.frame_of(*link), WrittenMessage{sender.client, message.keys});
+        else
+            append_message(links_.frame_of(*link), message);
+    }
+}
+
+bool InvalidationRelay::on_message(PeerLink& link, const BusFrameReader::Message& message) {
+    if (message.kind == BusKind::tracking) {
+        const auto subscription = decode_tracking(message.body);
+        if (!subscription) return false;
+        const uint64_t since = cluster_.tracking_peers.asked(link.peer, subscription->wants, clock_.now_ms());
+        if (subscription->wants) append_message(links_.frame_of(link), TellingMessage{since});
+    } else if (message.kind == BusKind::telling) {
+        const auto answer = decode_telling(message.body);
+        if (!answer) return false;
+        // No reply has waited for an older peer, so a client may have missed its writes.
+        const bool was_awaited = link.version() >= SubscribersMessage::kSince;
+        if (!cluster_.tracking_peers.goes_on(link.peer, answer->since, clock_.now_ms(), was_awaited))
+            tracking_.invalidate_all();
+    } else if (message.kind == BusKind::written) {
+        const auto written = decode_written(message.body);
+        if (!written) return false;
+        tracking_.tell_changed(written->keys, written->client);
+    } else {
+        const auto changed = decode_changed(message.body);
+        if (!changed) return false;
+        tracking_.tell_changed(changed->keys, 0);
+    }
+    return true;
+}
+
+}  // namespace torc

@@ -1,0 +1,199 @@
+// Subscribers and caching clients on different nodes see what those of one Redis would.
+#include "tests/sim/cluster_modes_fixture.h"
+
+namespace torc {
+namespace {
+
+class SubscribersFixture : public LeaderClientsFixture {
+  protected:
+    SubscribersFixture(unsigned nodes, const std::vector<std::string>& directives)
+        : LeaderClientsFixture(with_events(directives), nodes) {}
+
+    Connection connect_to(unsigned machine, PortView view) {
+        Connection connection = connect(machine);
+        connection.process->loop(kLane).post(
+            [connection, view] { connection.session->lock()->state().port_view = view; });
+        return connection;
+    }
+    std::vector<Connection> on_each_node(const std::string& command, PortView view = PortView::mixed) {
+        std::vector<Connection> all;
+        for (unsigned machine = 0; machine < cluster_.size(); ++machine)
+            ask(all.emplace_back(connect_to(machine, view)), {command});
+        return all;
+    }
+    static size_t take_messages(const std::vector<Connection>& connections) {
+        size_t count = 0;
+        for (const Connection& connection : connections) {
+            const std::string bytes = std::exchange(*connection.received, {});
+            for (size_t at = 0; (at = bytes.find("message\r\n", at + 1)) != std::string::npos;) ++count;
+        }
+        return count;
+    }
+    static std::string numsub(int count) {
+        return "*2\r\n" + bulk("news") + ":" + std::to_string(count) + "\r\n";
+    }
+
+  private:
+    static SimCluster::Options with_events(const std::vector<std::string>& directives) {
+        SimCluster::Options options = all_keys_linearizable();
+        options.founder_directives.clear();
+        options.directives = directives;
+        options.directives.insert(options.directives.end(), {"--notify-keyspace-events", "KE$"});
+        return options;
+    }
+};
+
+class SubscribersOfOnePort : public SubscribersFixture {
+  protected:
+    SubscribersOfOnePort() : SubscribersFixture(3, {"--cluster-coordinators", "auto"}) {}
+
+    void switch_to_one_coordinator() {
+        ASSERT_EQ(ask(0, "RPOPLPUSH a b"), "$-1\r\n");
+        cluster_.run_for(3 * kS);
+    }
+};
+
+TEST_F(SubscribersOfOnePort, TheSwitchCountsAllNodesAndRepeatsNoEvent) {
+    on_each_node("SUBSCRIBE news");
+    on_each_node("PSUBSCRIBE n*");
+    on_each_node("SSUBSCRIBE news");
+    const auto cluster_client = on_each_node("SUBSCRIBE __keyevent@0__:set");
+    const std::vector<Connection> plain_clients = {connect(0), connect(1)};
+    for (const Connection& client : plain_clients) ask(client, {"SUBSCRIBE __keyspace@0__:k"});
+    EXPECT_EQ(ask(0, "PUBSUB NUMSUB news"), numsub(1));
+
+    switch_to_one_coordinator();
+    const auto later_clients = on_each_node("SUBSCRIBE __keyevent@0__:set");
+    ask(0, "SET k v");
+    EXPECT_EQ(take_messages(cluster_client), 1U);
+    EXPECT_EQ(take_messages(plain_clients), 2U);
+    EXPECT_EQ(take_messages(later_clients), 3U);
+
+    std::vector<std::string> after_readonly;
+    for (unsigned machine = 0; machine < 3; ++machine) {
+        const Connection client = connect(machine);
+        EXPECT_EQ(ask(client, {"PUBLISH news 1", "SPUBLISH news 1", "PUBSUB NUMPAT"}), ":6\r\n:3\r\n:1\r\n");
+        EXPECT_EQ(ask(client, {"PUBSUB NUMSUB news", "PUBSUB SHARDNUMSUB news"}), numsub(3) + numsub(3));
+        EXPECT_EQ(ask(client, {"PUBSUB CHANNELS *:k"}), "*1\r\n" + bulk("__keyspace@0__:k"));
+        EXPECT_EQ(ask(client, {"EVAL \"return redis.call('publish','news',1)\" 1 k"}), ":6\r\n");
+        EXPECT_THAT(ask(client, {"MULTI", "DEL k", "PUBLISH news 1", "EXEC"}), testing::EndsWith(":6\r\n"));
+        ask(client, {"READONLY"});
+        after_readonly.push_back(ask(client, {"PUBSUB NUMSUB news"}));
+    }
+    EXPECT_THAT(after_readonly, testing::UnorderedElementsAre(numsub(3), numsub(0), numsub(0)));
+}
+
+TEST_F(SubscribersOfOnePort, CountsFollowConnectionsLinksAndNodes) {
+    switch_to_one_coordinator();
+    const Connection first = connect(1), second = connect(1), third = connect(1);
+    cluster_.freeze(2);
+    write(first, {"SUBSCRIBE news"});
+    cluster_.run_for(50 * kMs);
+    EXPECT_EQ(ask(0, "PUBLISH news early"), ":1\r\n");
+    EXPECT_EQ(*first.received, "") << "one node doesn't count it yet";
+    EXPECT_EQ(read(first, 2 * kS), "*3\r\n" + bulk("subscribe") + bulk("news") + ":1\r\n*3\r\n" +
+                                       bulk("message") + bulk("news") + bulk("early"));
+    write(second, {"SUBSCRIBE news"});
+    EXPECT_NE(read(second, 50 * kMs), "") << "that node is waited for only once";
+    cluster_.thaw(2);
+    ask(third, {"SUBSCRIBE news"});
+    break_client_links(1);
+    cluster_.run_for(2 * kS);
+    EXPECT_EQ(ask(2, "PUBSUB NUMSUB news"), numsub(3));
+
+    ask(first, {"UNSUBSCRIBE"});
+    disconnect(second);
+    cluster_.run_for(20 * kMs);
+    EXPECT_EQ(ask(2, "PUBSUB NUMSUB news"), numsub(1));
+    cluster_.freeze(1);
+    cluster_.run_for(10 * kS);
+    EXPECT_EQ(ask(2, "PUBSUB CHANNELS"), "*0\r\n");
+    cluster_.thaw(1);
+    cluster_.run_for(4 * kS);
+    EXPECT_EQ(ask(2, "PUBSUB NUMSUB news"), numsub(1));
+}
+
+class SubscribersOfTwoPorts : public SubscribersFixture {
+  protected:
+    SubscribersOfTwoPorts() : SubscribersFixture(5, {"--cluster-client-port", "7000"}) {}
+};
+
+TEST_F(SubscribersOfTwoPorts, ThePortDecidesBetweenAllNodesAndOne) {
+    const auto plain = on_each_node("SUBSCRIBE news __keyevent@0__:set", PortView::standalone);
+    const auto shares = on_each_node("SUBSCRIBE news __keyevent@0__:set", PortView::cluster_node);
+    ask(0, "MSET a 1 b 1 c 1 d 1 e 1 f 1");
+    for (const Connection& client : plain) EXPECT_EQ(take_messages({client}), 6U);
+    EXPECT_EQ(take_messages(shares), 6U);
+    EXPECT_EQ(ask(connect_to(0, PortView::standalone), {"PUBSUB NUMSUB news"}), numsub(10));
+    EXPECT_EQ(ask(connect_to(0, PortView::cluster_node), {"PUBLISH __keyevent@0__:set a"}), ":2\r\n");
+    EXPECT_EQ(take_messages(shares), 5U) << "a client's message is no event";
+}
+
+class CachingClients : public ClusterModesFixture {
+  protected:
+    Connection caching(unsigned machine, const std::string& options) {
+        Connection client = connect(machine);
+        ask(client, {"HELLO 3"});
+        EXPECT_EQ(ask(client, {"CLIENT TRACKING ON " + options}), ok_);
+        return client;
+    }
+    /// Returns what the client is sent when another one writes {t}k.
+    std::string after_write(const Connection& client) {
+        ask(c_, "SET {t}k v");
+        return std::exchange(*client.received, {});
+    }
+
+    void expect_broadcasts(unsigned machine) {
+        const Connection all = caching(machine, "BCAST"), others = caching(machine, "BCAST NOLOOP");
+        EXPECT_EQ(ask(all, {"SET {t}k v"}), ok_ + invalidation_);
+        EXPECT_EQ(read(others), invalidation_);
+        EXPECT_EQ(ask(others, {"GET {t}k", "MSET {t}k v a 1 b 2"}), bulk("v") + ok_);
+        EXPECT_EQ(after_write(others), invalidation_);
+    }
+    void expect_no_loop(unsigned machine) {
+        const Connection client = caching(machine, "NOLOOP");
+        ask(client, {"GET {t}k"});
+        EXPECT_EQ(ask(client, {"SET {t}k v"}), ok_);
+        EXPECT_EQ(after_write(client), "");
+        EXPECT_EQ(ask(client, {"SET {t}k v", "GET {t}k", "SETNX {t}k w"}), ok_ + bulk("v") + ":0\r\n");
+        EXPECT_EQ(after_write(client), invalidation_);
+    }
+    void expect_opt_in_with_redirect(unsigned machine) {
+        const Connection target = connect(machine);
+        const std::string id = std::to_string(std::stoull(ask(target, {"CLIENT ID"}).substr(1)));
+        ask(target, {"SUBSCRIBE __redis__:invalidate"});
+        const Connection client = caching(machine, "OPTIN REDIRECT " + id);
+        ask(client, {"CLIENT CACHING YES", "GET {t}other", "GET {t}k"});
+        EXPECT_EQ(after_write(target), "");
+        ask(client, {"CLIENT CACHING YES", "MULTI", "GET {t}k", "EXEC"});
+        EXPECT_EQ(after_write(target),
+                  "*3\r\n" + bulk("message") + bulk("__redis__:invalidate") + "*1\r\n" + bulk("{t}k"));
+    }
+
+    const std::string ok_ = "+OK\r\n";
+    const std::string invalidation_ = ">2\r\n" + bulk("invalidate") + "*1\r\n" + bulk("{t}k");
+};
+
+TEST_P(CachingClients, HearOfEachChangeOnce) {
+    for (const unsigned machine : {b_, a_}) {
+        SCOPED_TRACE(machine == a_ ? "on the coordinator" : "on a node that forwards");
+        expect_broadcasts(machine);
+        expect_no_loop(machine);
+        expect_opt_in_with_redirect(machine);
+    }
+    const Connection client = caching(b_, "");
+    cluster_.freeze(a_);
+    EXPECT_THAT(read(client, 5 * kS), testing::StartsWith(">2\r\n" + bulk("invalidate") + "_\r\n"))
+        << "the coordinator may have replicated a write without reporting it";
+}
+
+INSTANTIATE_TEST_SUITE_P(Common, CachingClients,
+                         testing::Values(ClusterMode{false, true, 3}, ClusterMode{true, false, 3}),
+                         testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(OtherModes, CachingClients,
+                         testing::Values(ClusterMode{false, false, 3}, ClusterMode{false, true, 5},
+                                         ClusterMode{true, true, 5}),
+                         testing::PrintToStringParamName());
+
+}  // namespace
+}  // namespace torc
