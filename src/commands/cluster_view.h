@@ -224,7 +224,7 @@ class ClusterView {
     /// Leaves a ring of one; hard: forgets the other nodes too.
     virtual Result<void> reset(bool hard) = 0;
 
-    /// Changes the linearizable keys or their grouping. Returns the change's number. Its outcome ends
+    /// Starts a change that needs all members. Returns the change's number. Its outcome ends
     /// Block::Kind::level_change waits with that number.
     virtual Result<uint64_t> start_level_change(const LevelChange& change) = 0;
     /// Nothing while it runs. The message of an error is a sentence without a code.

@@ -43,6 +43,7 @@ Result<ControlPlane::Settings> cluster_settings(const Config& config) {
     ControlPlane::Settings settings;
     settings.directory = config.text("dir");
     settings.self.datacenter = config.text("datacenter");
+    settings.is_factor_given = config.was_given("replication-factor");
     settings.self.rack = config.text("rack");
     settings.self.vnodes = static_cast<uint32_t>(std::atoi(config.text("vnodes").c_str()));
     settings.replication_factor = static_cast<uint32_t>(std::atoi(config.text("replication-factor").c_str()));

@@ -235,7 +235,7 @@ Result<void> ClusterFace::reset(bool hard) {
 
 Result<uint64_t> ClusterFace::start_level_change(const LevelChange& change) {
     const auto number = node_.control->level_changes().add(change);
-    if (!number) return fail(ErrorKind::refused, "ERR Too many changes of the linearizable keys are waiting");
+    if (!number) return fail(ErrorKind::refused, "ERR Too many changes of the ring are waiting");
     return *number;
 }
 

@@ -11,6 +11,7 @@
 #include "node/leaderless/transfer/whole_cell_ops.h"
 #include "node/linearizable/origin/linearizable_layer.h"
 #include "node/linearizable/state_transfer/state_transfers.h"
+#include "node/peers/ring_adoption.h"
 
 namespace torc {
 
@@ -73,6 +74,8 @@ void Coordinator::begin_turn() {
         worker_.run.topology = &topology();
         if (BusDialer* const dialer = worker_.host.bus_dialer()) peers_.links.follow_topology(*dialer);
         peers_.fencing.announce_new_fences();
+        if (const auto before = std::exchange(adopted_ring_, topology().ring); before != adopted_ring_)
+            adopt_ring(worker_, *before, *adopted_ring_);
     }
     groups_.begin_turn();
     peers_.levels.refresh();

@@ -138,6 +138,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     const MakeExecutor make_executor_;
     const std::shared_ptr<LoopActivity::Counter> activity_;
     PeerLayer peers_;
+    std::shared_ptr<const RingTable> adopted_ring_ = peers_.plans.topology().ring;
     GroupLayer groups_;
     UncommittedEvents uncommitted_events_{worker_.node, peers_,
                                           groups_.views};  // empty on all workers but the first

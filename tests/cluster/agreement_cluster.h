@@ -115,6 +115,9 @@ class AgreementCluster {
     }
     static RingStep remove(NodeId id) { return {RingStep::Kind::force_remove, {}, id, 0, 0}; }
     static RingStep replication(uint32_t n) { return {RingStep::Kind::set_replication, {}, 0, 0, n}; }
+    static RingStep coordination(Coordinators setting) {
+        return {RingStep::Kind::set_coordination, {}, 0, 0, 0, setting};
+    }
     RingStep finish(NodeId seen_by) { return {RingStep::Kind::finish, {}, 0, ring(seen_by).epoch, 0}; }
     RingStep abort(NodeId seen_by) { return {RingStep::Kind::abort, {}, 0, ring(seen_by).epoch, 0}; }
 

@@ -220,6 +220,44 @@ TEST_F(LevelPlanes, ARestartDoesNotResumeADrainThatWasGivenUp) {
     EXPECT_EQ(ring(1).members.size(), 3U);
 }
 
+TEST_F(LevelPlanes, AFactorFallsOnlyWhenEveryRemainingOwnerHasCompared) {
+    form(3);
+    host(2).ends_comparisons = false;
+    ask(1, {.kind = Kind::set_factor, .replication_factor = 2});
+    EXPECT_EQ(outcome_after(2000), "OK");
+    ASSERT_NE(host(2).comparison, nullptr);
+    host(2).comparison->has_failed = true;
+    host(2).comparison->shards_left = 0;
+    run_ms(3000);
+    EXPECT_EQ(ring(1).replication_factor, 3U);
+    host(2).comparison->shards_left = 0;
+    run_ms(1000);
+    EXPECT_EQ(ring(1).replication_factor, 2U);
+}
+
+TEST_F(LevelPlanes, AnOperatorOrALostMemberAbortsAFactorChange) {
+    form(3);
+    host(3).ends_comparisons = false;
+    for (const uint32_t factor : {2U, 3U, 1U}) {
+        ask(2, {.kind = Kind::set_factor, .replication_factor = factor});
+        EXPECT_EQ(outcome_after(1000), "OK");
+        EXPECT_EQ(ring(1).changes_factor(), factor != 3);
+    }
+    kill(3);
+    run_ms(40'000);
+    EXPECT_EQ(ring(1).next_factor(), 3U);
+    ask(2, {.kind = Kind::set_factor, .replication_factor = 2});
+    EXPECT_THAT(outcome_after(25), HasSubstr("all members have to be up"));
+}
+
+TEST_F(LevelPlanes, AnOlderMemberGetsNoRingThatItCannotRead) {
+    old_ = {3};
+    old_version_ = 9;
+    form(3);
+    ask(1, {.kind = Kind::set_factor, .replication_factor = 2});
+    EXPECT_THAT(outcome_after(25), HasSubstr(node_name(3) + " has to be upgraded"));
+}
+
 TEST_F(LevelPlanes, AnOlderMemberOrAKeyPolicyPreventsASwitch) {
     old_ = {3};
     form(3);

@@ -125,7 +125,7 @@ class Planes : public testing::Test {
             if (there) continue;
             Pair pair;
             pair.from = from, pair.to = to;
-            const uint16_t version = old_.contains(from) || old_.contains(to) ? 8 : kBusVersionMax;
+            const uint16_t version = old_.contains(from) || old_.contains(to) ? old_version_ : kBusVersionMax;
             pair.near = std::make_unique<Link>(to, true, version);
             pair.far = std::make_unique<Link>(from, false, version);
             Link &near = *pair.near, &far = *pair.far;
@@ -209,7 +209,8 @@ class Planes : public testing::Test {
     std::vector<Pair> links_, dead_;
     std::vector<std::pair<NodeId, NodeId>> wanted_;
     std::set<std::pair<NodeId, NodeId>> cuts_;
-    std::set<NodeId> old_;           // their links have bus version 8
+    std::set<NodeId> old_;  // their links have bus version `old_version_`
+    uint16_t old_version_ = 8;
     std::set<NodeId> linearizable_;  // they start with `cluster-linearizable yes`
     Coordinators coordinators_ = Coordinators::automatic;
     bool fills_ = true;  // every shard that a node gets is filled at once

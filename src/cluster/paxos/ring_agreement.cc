@@ -28,6 +28,7 @@ std::string describe(const RingState& ring) {
     if (ring.cluster_id == 0) return "no ring";
     std::string text = fmt::format("ring of epoch {}: {} members", ring.epoch, ring.members.size());
     if (!ring.move) return text;
+    if (ring.changes_factor()) return text + ", " + ring.move->describe();
     const char* verb = ring.move->kind == RingMove::Kind::join    ? "joins"
                        : ring.move->kind == RingMove::Kind::leave ? "leaves"
                                                                   : "replaces";

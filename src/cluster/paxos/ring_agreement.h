@@ -56,7 +56,8 @@ struct RingStep {
     RingMember member;      // join, replace: who comes (vnodes, datacenter and rack filled in)
     NodeId node = 0;        // leave, force_remove, make_first: who; replace: the dead one
     /// The epoch that is meant; in others the step lapses. For finish, abort, the steps of level_steps.h, and
-    /// for leave unless 0. A join or a replacement with one lapses only on a ring that has used levels.
+    /// for leave and set_replication unless 0. A join or a replacement with one lapses only on a ring that
+    /// has used levels.
     uint64_t of_epoch = 0;
     uint32_t replication_factor = 0;  // set_replication
     Coordinators coordinators = Coordinators::automatic;  // set_coordination

@@ -36,6 +36,7 @@ bool moves(const RingState& ring, Move kind, NodeId subject) {
 
 /// Whether `move`, which is not under way any more, was finished; otherwise it was aborted.
 bool was_finished(const RingState& ring, const RingMove& move) {
+    if (move.kind == Move::set_factor) return ring.replication_factor == move.replication_factor;
     const bool subject_stays = ring.member(move.subject) != nullptr;
     return move.kind == Move::leave ? !subject_stays : subject_stays;
 }
@@ -108,19 +109,12 @@ StepVerdict judge_departure(const RingState& ring, const RingStep& step, const W
 }
 
 StepVerdict judge_replication(const RingState& ring, const RingStep& step) {
-    if (step.replication_factor == 0 || step.replication_factor > kMaxReplicationFactor)
-        return refused(fmt::format("the replication factor must be between 1 and {}", kMaxReplicationFactor),
-                       true);
-    if (ring.replication_factor == step.replication_factor)
-        return done(fmt::format("the replication factor is {}", step.replication_factor));
-    // Owners would change without a joint step.
-    if (!ring.linearizable.empty()) return refused("the ring has linearizable keys", true);
-    // The tokens of a move were chosen for the present factor.
-    if (ring.move) return refused("a move is under way; finish or abort it first", false);
-    RingState next = ring;
-    ++next.epoch;
-    next.replication_factor = step.replication_factor;
-    return {StepVerdict::Kind::possible, std::move(next), {}, false};
+    if (ring.next_factor() == step.replication_factor)
+        return done(fmt::format("the replication factor is set to {}", step.replication_factor));
+    // The proposer has checked that the members of that epoch can read the move.
+    if (step.of_epoch != 0 && step.of_epoch != ring.epoch)
+        return refused(fmt::format("the ring has changed since epoch {}", step.of_epoch), true);
+    return verdict_of(begin_factor_change(ring, step.replication_factor));
 }
 
 StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {

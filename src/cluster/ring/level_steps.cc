@@ -57,9 +57,7 @@ Result<LinearizableKeys> without_prefix(LinearizableKeys keys, std::string_view 
 
 Result<RingState> begin_level_switch(const RingState& ring, const LevelSwitch& wanted) {
     if (ring.members.empty()) return fail(ErrorKind::refused, "there is no ring yet");
-    if (ring.move)
-        return fail(ErrorKind::refused,
-                    fmt::format("node {} is still joining or leaving", node_name(ring.move->subject)));
+    if (ring.move) return fail(ErrorKind::refused, ring.move->describe());
     if (ring.level_switch) return fail(ErrorKind::refused, std::string(kLevelSwitchUnderWay));
     RingState next = ring;
     ++next.epoch;
@@ -99,6 +97,7 @@ bool switch_releases_keys(const RingState& ring) {
 }
 
 bool LevelChange::holds_on(const RingState& ring) const {
+    if (kind == Kind::set_factor) return ring.next_factor() == replication_factor;
     if (kind == Kind::set_coordinators)
         return ring.coordinators == coordinators && !ring.regroups_with(coordinators);
     return std::ranges::binary_search(ring.linearizable.prefixes, prefix) == (kind == Kind::add_prefix);
@@ -106,6 +105,8 @@ bool LevelChange::holds_on(const RingState& ring) const {
 
 Result<LevelSwitch> LevelChange::applied_to(const RingState& ring) const {
     if (kind == Kind::set_coordinators) return LevelSwitch{ring.linearizable, coordinators};
+    if (kind != Kind::add_prefix && kind != Kind::remove_prefix)
+        return LevelSwitch{ring.linearizable, ring.coordinators};
     Result<LinearizableKeys> keys = kind == Kind::add_prefix ? with_prefix(ring.linearizable, prefix)
                                                              : without_prefix(ring.linearizable, prefix);
     if (!keys) return fail(keys.error());

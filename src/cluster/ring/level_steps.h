@@ -31,16 +31,17 @@ bool switch_gains_keys(const RingState& ring);
 /// True if the ring's switch takes linearizable keys out of their present groups.
 bool switch_releases_keys(const RingState& ring);
 
-/// One requested change to the linearizable keys or to their grouping.
+/// One requested change of the ring that needs all members, and whose client waits for the outcome.
 struct LevelChange {
-    enum class Kind : uint8_t { add_prefix, remove_prefix, set_coordinators };
+    enum class Kind : uint8_t { add_prefix, remove_prefix, set_coordinators, set_factor };
     Kind kind = Kind::add_prefix;
     std::string prefix = {};
     Coordinators coordinators = Coordinators::automatic;
+    uint32_t replication_factor = 0;
 
-    /// True if the ring already is as the change would make it.
+    /// True if the ring already is as the change would make it, or is moving there.
     bool holds_on(const RingState& ring) const;
-    /// The switch that makes the change. Fails as with_prefix() and without_prefix() do.
+    /// The levels after the change. Fails as with_prefix() and without_prefix() do.
     Result<LevelSwitch> applied_to(const RingState& ring) const;
 };
 

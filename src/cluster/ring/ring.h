@@ -8,8 +8,9 @@
 // token_allocator.h. Datacenters share nothing: each has a circle and tokens of its own, so a node that comes
 // or goes moves nothing elsewhere. Lists of several name the first of each, then the second of each.
 //
-// While a node joins, leaves or is replaced, the ring carries both the present tokens and the ones to come
-// (`move`): writes need W in both preference lists, reads go by the present one.
+// While a node joins, leaves or is replaced, or the replication factor changes, the ring carries both the
+// present tokens and the ones to come (`move`): writes need W in both preference lists, reads go by the
+// present one.
 //
 // A member without tokens is a spare: it votes and forwards, but holds no keys. A ring with one coordinator
 // takes further nodes as spares, because that mode ends when a datacenter has more owners than copies.
@@ -34,6 +35,8 @@ namespace torc {
 inline constexpr size_t kMaxRingMembers = 256;
 inline constexpr uint32_t kMaxVnodes = 256;
 inline constexpr uint32_t kMaxReplicationFactor = 7;
+/// A write goes to at most so many present and next owners, over all datacenters.
+inline constexpr size_t kMaxShardReplicas = 16;
 /// How many owners of each datacenter keep a key, the first ones of the list. As a rule all of them.
 using Copies = uint8_t;
 inline constexpr Copies kAllOwners = 0xff;
@@ -63,15 +66,24 @@ inline bool token_before(const Token& a, const Token& b) {
 }
 
 struct RingMove {
-    enum class Kind : uint8_t { join = 1, leave = 2, replace = 3 };
+    enum class Kind : uint8_t { join = 1, leave = 2, replace = 3, set_factor = 4 };
     Kind kind = Kind::join;
-    NodeId subject = 0;         // who joins or leaves
+    NodeId subject = 0;         // who joins or leaves; set_factor: 0
     NodeId replaced = 0;        // replace: whose tokens `subject` takes over
     std::vector<Token> tokens;  // once finished; in the order of token_before()
     /// Linearizable keys need a majority of the present owners and one of the next owners.
     bool is_joint = false;
+    uint32_t replication_factor = 0;  // set_factor: once finished
+
+    /// True if `subject` is being given its first shards.
+    bool adds_owner() const { return kind == Kind::join || kind == Kind::replace; }
+    /// A clause for messages, such as "node ... is joining or leaving".
+    std::string describe() const;
     friend bool operator==(const RingMove&, const RingMove&) = default;
 };
+
+/// As INFO and TORC.RING show it.
+std::string_view move_kind_name(RingMove::Kind kind);
 
 /// Which nodes coordinate. The values are those of the ring's encoding.
 enum class Coordinators : uint8_t {
@@ -114,6 +126,9 @@ struct RingState {
     int64_t released_ms = 0;
 
     const RingMember* member(NodeId id) const;
+    bool changes_factor() const { return move && move->kind == RingMove::Kind::set_factor; }
+    /// The replication factor once the move, if any, is finished.
+    uint32_t next_factor() const { return changes_factor() ? move->replication_factor : replication_factor; }
     /// True for a member that has no tokens and isn't being given any.
     bool is_spare(NodeId id) const;
     /// True if a further node in this datacenter has to be a spare.
@@ -150,11 +165,15 @@ Result<RingState> make_first_owner(const RingState& ring, NodeId id);
 Result<RingState> begin_leave(const RingState&, NodeId leaver);
 /// The replacement is a new node or a spare.
 Result<RingState> begin_replace(const RingState&, const RingMember& replacement, NodeId dead);
+/// Takes effect at once if no shard's owners change. A ring with one coordinator keeps that mode: a lower
+/// factor turns each datacenter's last owners into spares, and after a higher one spares join one by one.
+Result<RingState> begin_factor_change(const RingState&, uint32_t replication_factor);
 /// The move becomes the present; a leaver or a replaced node is no member any more.
 Result<RingState> finish_move(const RingState&);
 /// Back to before the move; a joiner or replacement is no member any more.
 Result<RingState> abort_move(const RingState&);
 /// An operator's word: `id` is taken out at once and barred, and a move that it's part of is aborted.
+/// Every member is part of a change of the replication factor.
 Result<RingState> force_remove(const RingState&, NodeId id);
 
 /// Preference lists of all shards, computed once. Immutable; shared by all threads.
@@ -208,7 +227,7 @@ class RingTable {
     std::span<const NodeId> slice(Slice s) const { return {nodes_.data() + s.first, s.count}; }
     using Lists = std::array<Slice, kShards>;
     const Share& share(NodeId id) const;
-    void place(const std::vector<Token>& tokens, Lists& owners, Lists* walks);
+    void place(const std::vector<Token>& tokens, uint32_t replication_factor, Lists& owners, Lists* walks);
     bool have_one_order(const Lists& lists) const;
 
     RingState state_;

@@ -6,7 +6,7 @@
 //   format 4, for a ring that has used linearizable keys, is format 3 with the last two lines
 //   u16 members: { u64 id, u16 vnodes, u8 length, datacenter, u8 length, rack }, by ascending id
 //   tokens: u32 count, { u16 shard, u8 member }, by (shard, owner)
-//   u8 kind of move, 0 for none: { u64 subject, u64 replaced, tokens }
+//   u8 kind of move, 0 for none: { u64 subject, u64 replaced, tokens }; set_factor adds a u8 factor
 //   u32 barred: { u64 id }, ascending
 //   u8 flags, u64 groups_since, i64 released_ms, prefixes; with kHasSwitch also u8 Coordinators and prefixes
 //   prefixes: u8 count, { u16 length, bytes }, ascending
@@ -163,9 +163,21 @@ bool tokens_fit(const RingState& ring, const std::vector<Token>& tokens, NodeId 
     return true;
 }
 
+/// Owners may become spares, but no spare becomes an owner.
+bool factor_move_fits(const RingState& ring) {
+    const RingMove& move = *ring.move;
+    const auto gets_first_tokens = [&](const RingMember& member) {
+        return ring.is_spare(member.id) && holds_tokens(move.tokens, member.id);
+    };
+    return move.subject == 0 && move.replaced == 0 && move.replication_factor != 0 &&
+           move.replication_factor <= kMaxReplicationFactor && move.replication_factor != ring.replication_factor &&
+           std::ranges::none_of(ring.members, gets_first_tokens) && tokens_fit(ring, ring.tokens, 0) &&
+           tokens_fit(*finish_move(ring), move.tokens, 0);
+}
+
 bool move_fits(const RingState& ring) {
     const RingMove& move = *ring.move;
-    if (ring.member(move.subject) == nullptr || ring.members.size() < 2) return false;
+    if ((!ring.changes_factor() && ring.member(move.subject) == nullptr) || ring.members.size() < 2) return false;
     switch (move.kind) {
         case RingMove::Kind::join:
             return move.replaced == 0 && tokens_fit(ring, ring.tokens, move.subject) &&
@@ -177,6 +189,8 @@ bool move_fits(const RingState& ring) {
             return move.replaced != move.subject && ring.member(move.replaced) != nullptr &&
                    tokens_fit(ring, ring.tokens, move.subject) &&
                    tokens_fit(ring, move.tokens, move.replaced);
+        case RingMove::Kind::set_factor:
+            return factor_move_fits(ring);
     }
     return false;
 }
@@ -198,6 +212,7 @@ bool take_ring(WireReader& in, RingState& ring) {
         move.subject = in.u64();
         move.replaced = in.u64();
         if (!take_tokens(in, ring, move.tokens)) return false;
+        if (ring.changes_factor()) move.replication_factor = in.u8();
     }
     const size_t barred = checked_count(in, in.u32(), sizeof(NodeId));
     for (size_t i = 0; i < barred; ++i) {
@@ -238,6 +253,7 @@ std::string encode_ring(const RingState& ring) {
         append_le(bytes, ring.move->subject);
         append_le(bytes, ring.move->replaced);
         append_tokens(bytes, ring, ring.move->tokens);
+        if (ring.changes_factor()) append_le(bytes, static_cast<uint8_t>(ring.move->replication_factor));
     }
     append_le(bytes, static_cast<uint32_t>(ring.barred.size()));
     for (const NodeId id : ring.barred) append_le(bytes, id);

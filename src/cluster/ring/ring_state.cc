@@ -1,4 +1,4 @@
-// The member functions of RingState (ring.h).
+// The member functions of RingMove and RingState (ring.h).
 #include <algorithm>
 #include <map>
 #include <set>
@@ -16,13 +16,23 @@ OwnersByDatacenter token_owners(const RingState& ring, const std::vector<Token>&
     return owners;
 }
 
-bool each_owner_holds_all(const RingState& ring, const std::vector<Token>& tokens) {
-    return std::ranges::all_of(token_owners(ring, tokens), [&](const auto& datacenter) {
-        return datacenter.second.size() <= ring.replication_factor;
-    });
+bool each_owner_holds_all(const RingState& ring, const std::vector<Token>& tokens, uint32_t factor) {
+    return std::ranges::all_of(token_owners(ring, tokens),
+                               [&](const auto& datacenter) { return datacenter.second.size() <= factor; });
 }
 
 }  // namespace
+
+std::string RingMove::describe() const {
+    if (kind == Kind::set_factor)
+        return "the replication factor is changing to " + std::to_string(replication_factor);
+    return "node " + node_name(subject) + " is joining or leaving";
+}
+
+std::string_view move_kind_name(RingMove::Kind kind) {
+    constexpr std::string_view kNames[] = {"none", "join", "leave", "replace", "replication-factor"};
+    return kNames[static_cast<size_t>(kind)];
+}
 
 const RingMember* RingState::member(NodeId id) const {
     const auto found = std::ranges::lower_bound(members, id, {}, &RingMember::id);
@@ -30,12 +40,12 @@ const RingMember* RingState::member(NodeId id) const {
 }
 
 bool RingState::is_spare(NodeId id) const {
-    const bool arrives = move && move->kind != RingMove::Kind::leave && move->subject == id;
+    const bool arrives = move && move->adds_owner() && move->subject == id;
     return member(id) != nullptr && !arrives && !holds_tokens(tokens, id);
 }
 
 bool RingState::takes_spares(std::string_view datacenter) const {
-    return coordinators == Coordinators::one && each_owner_holds_all(*this, tokens) &&
+    return coordinators == Coordinators::one && each_owner_holds_all(*this, tokens, replication_factor) &&
            token_owners(*this, tokens)[datacenter].size() == replication_factor;
 }
 
@@ -44,8 +54,9 @@ bool RingState::may_switch() const {
 }
 
 bool RingState::allows_one_group(Coordinators setting) const {
-    return setting == Coordinators::one && !members.empty() && each_owner_holds_all(*this, tokens) &&
-           (!move || each_owner_holds_all(*this, move->tokens));
+    return setting == Coordinators::one && !members.empty() &&
+           each_owner_holds_all(*this, tokens, replication_factor) &&
+           (!move || each_owner_holds_all(*this, move->tokens, next_factor()));
 }
 
 bool RingState::regroups_with(Coordinators setting) const {

@@ -50,9 +50,7 @@ Result<void> check_newcomer(const RingState& ring, const RingMember& newcomer) {
 Result<void> check_movable(const RingState& ring) {
     if (ring.members.empty()) return refuse("there is no ring yet");
     if (ring.level_switch) return refuse(std::string(kLevelSwitchUnderWay));
-    if (ring.move)
-        return refuse(fmt::format("node {} is still joining or leaving: one change at a time",
-                                  node_name(ring.move->subject)));
+    if (ring.move) return refuse(ring.move->describe() + ": one change at a time");
     return {};
 }
 
@@ -82,7 +80,7 @@ RingState next_epoch(const RingState& ring) {
 
 /// Without its move and without whoever came with it.
 void drop_move(RingState& ring) {
-    if (ring.move->kind != RingMove::Kind::leave) drop_member(ring, ring.move->subject);
+    if (ring.move->adds_owner()) drop_member(ring, ring.move->subject);
     ring.move.reset();
 }
 
@@ -93,6 +91,27 @@ std::vector<Token> move_without(const RingState& ring, const std::vector<Token>&
     std::vector<RingMember> members = ring.members;
     std::erase_if(members, [&](const RingMember& member) { return !holds_tokens(ring.move->tokens, member.id); });
     return tokens_after_leave(members, ring.move->tokens, removed, ring.replication_factor);
+}
+
+std::vector<Token> tokens_for_factor(const RingState& ring, uint32_t factor) {
+    if (!ring.allows_one_group(ring.coordinators))
+        return tokens_after_factor_change(without_spares(ring), ring.tokens, ring.replication_factor, factor);
+    // The first owners stay. They include the coordinator, and are on as many racks as possible.
+    const RingTable table(ring);
+    std::vector<Token> tokens = ring.tokens;
+    std::erase_if(tokens, [&](const Token& token) { return table.rank(token.owner, 0) >= factor; });
+    return tokens;
+}
+
+/// The most nodes that own a shard before or after the ring's move.
+size_t max_replicas_during_move(const RingTable& table) {
+    size_t most = 0;
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        size_t replicas = table.owners(shard).size();
+        for (const NodeId id : table.next_owners(shard)) replicas += table.owns(id, shard) ? 0 : 1;
+        most = std::max(most, replicas);
+    }
+    return most;
 }
 
 }  // namespace
@@ -162,10 +181,30 @@ Result<RingState> begin_replace(const RingState& ring, const RingMember& replace
     return next;
 }
 
+Result<RingState> begin_factor_change(const RingState& ring, uint32_t replication_factor) {
+    if (replication_factor == 0 || replication_factor > kMaxReplicationFactor)
+        return fail(ErrorKind::invalid,
+                    fmt::format("the replication factor must be between 1 and {}", kMaxReplicationFactor));
+    if (const auto ok = check_movable(ring); !ok) return fail(ok.error());
+    RingState next = next_epoch(ring);
+    next.move = {.kind = RingMove::Kind::set_factor,
+                 .tokens = tokens_for_factor(ring, replication_factor),
+                 .replication_factor = replication_factor};
+    const RingTable table(next);
+    if (table.next_owners(0).size() == table.owners(0).size()) {
+        next.move.reset();
+        next.replication_factor = replication_factor;
+    } else if (max_replicas_during_move(table) > kMaxShardReplicas) {
+        return refuse(fmt::format("a key would have more than {} copies over all datacenters", kMaxShardReplicas));
+    }
+    return next;
+}
+
 Result<RingState> finish_move(const RingState& ring) {
     if (!ring.move) return refuse("no node is joining or leaving");
     RingState next = next_epoch(ring);
     next.tokens = std::move(next.move->tokens);
+    next.replication_factor = ring.next_factor();
     if (ring.move->kind == RingMove::Kind::leave) drop_member(next, ring.move->subject);
     if (ring.move->kind == RingMove::Kind::replace) drop_member(next, ring.move->replaced);
     next.move.reset();
@@ -184,7 +223,8 @@ Result<RingState> force_remove(const RingState& ring, NodeId id) {
     RingState next = next_epoch(ring);
     next.level_switch.reset();                   // it needs every member
     if (next.move) next.move->is_joint = false;  // other nodes may have to catch up now
-    if (next.move && (next.move->subject == id || next.move->replaced == id)) drop_move(next);
+    if (next.move && (next.changes_factor() || next.move->subject == id || next.move->replaced == id))
+        drop_move(next);
     if (next.is_spare(id)) drop_member(next, id);
     if (next.member(id) != nullptr) {  // else it was the one that came
         std::vector<RingMember> present = next.members;
@@ -202,7 +242,7 @@ Result<RingState> force_remove(const RingState& ring, NodeId id) {
 }
 
 Result<RingState> make_first_owner(const RingState& ring, NodeId id) {
-    if (ring.move) return fail(ErrorKind::refused, "a node is joining or leaving");
+    if (ring.move) return refuse(ring.move->describe());
     const RingTable before(ring);
     if (!before.owned(id).all())
         return fail(ErrorKind::refused, "the cluster is sharded, so no node can take over all keys");

@@ -20,10 +20,10 @@ size_t holders_of(const std::vector<Token>& tokens) {
 }  // namespace
 
 RingTable::RingTable(RingState state) : state_(std::move(state)), owners_{}, next_owners_{}, walks_{} {
-    nodes_.reserve(kShards * (state_.members.size() + (state_.move ? state_.replication_factor : 0)));
-    place(state_.tokens, owners_, &walks_);
+    nodes_.reserve(kShards * (state_.members.size() + (state_.move ? state_.next_factor() : 0)));
+    place(state_.tokens, state_.replication_factor, owners_, &walks_);
     next_owners_ = owners_;
-    if (state_.move) place(state_.move->tokens, next_owners_, nullptr);
+    if (state_.move) place(state_.move->tokens, state_.next_factor(), next_owners_, nullptr);
     decides_as_one_ = have_one_order(owners_) && have_one_order(next_owners_);
     may_switch_ = state_.may_switch();
     is_regrouping_ = state_.level_switch && state_.regroups_with(state_.level_switch->coordinators);
@@ -35,12 +35,13 @@ RingTable::RingTable(RingState state) : state_(std::move(state)), owners_{}, nex
     }
 }
 
-void RingTable::place(const std::vector<Token>& tokens, Lists& owners, Lists* walks) {
+void RingTable::place(const std::vector<Token>& tokens, uint32_t replication_factor, Lists& owners,
+                      Lists* walks) {
     // Spares are no fallbacks: with them, both sides of a partition could acknowledge writes.
     std::vector<RingMember> members = state_.members;
     if (walks != nullptr)
         std::erase_if(members, [this](const RingMember& member) { return state_.is_spare(member.id); });
-    RingPlacement placement(members, tokens, state_.replication_factor);
+    RingPlacement placement(members, tokens, replication_factor);
     const bool wants_one = state_.coordinators == Coordinators::one;
     bool like_the_first = false;
     for (unsigned shard = 0; shard < kShards; ++shard) {

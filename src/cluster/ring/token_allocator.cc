@@ -189,4 +189,18 @@ std::vector<Token> tokens_after_leave(std::span<const RingMember> members, std::
     return with_circle(tokens, *datacenter, &circle);
 }
 
+std::vector<Token> tokens_after_factor_change(std::span<const RingMember> members, std::span<const Token> tokens,
+                                              uint32_t present_factor, uint32_t next_factor) {
+    std::vector<Token> next(tokens.begin(), tokens.end());
+    for (const Datacenter& datacenter : datacenters_of(members, tokens)) {
+        if (datacenter.nodes.size() <= next_factor) continue;  // each node will hold everything
+        const std::vector<FairShare> shares = shares_of(datacenter, next_factor, kNobody);
+        const Circle start = shares.size() <= present_factor ? in_turn(shares) : datacenter.circle;
+        TokenSearch search(start, start, datacenter.racks, shares, next_factor);
+        search.settle_all();
+        next = with_circle(next, datacenter, &search.circle());
+    }
+    return next;
+}
+
 }  // namespace torc

@@ -22,6 +22,9 @@ std::vector<Token> tokens_after_join(std::span<const RingMember> members, std::s
 /// Tokens of the members other than `leaver`, who is still in `members`.
 std::vector<Token> tokens_after_leave(std::span<const RingMember> members, std::span<const Token> tokens,
                                       NodeId leaver, uint32_t replication_factor);
+/// Tokens of `members`, who all have some, for another replication factor.
+std::vector<Token> tokens_after_factor_change(std::span<const RingMember> members, std::span<const Token> tokens,
+                                              uint32_t present_factor, uint32_t next_factor);
 
 /// The preference list of one shard by the rule of ring.h, and the rest of the walk behind it when
 /// `whole_walk`. Used by RingTable and by the allocator's search.

@@ -31,6 +31,8 @@ inline constexpr uint16_t kBusVersionMax = 10;
 inline constexpr uint16_t kBusVersionOneCoordinator = 7;
 /// Older nodes can't read a ring with spares or with Coordinators::all, and don't wait for a switch.
 inline constexpr uint16_t kBusVersionSpares = 9;
+/// Older nodes can't read a ring whose replication factor is changing.
+inline constexpr uint16_t kBusVersionFactorMoves = 10;
 /// Payload bytes of any message before the link stands, except `proofs`.
 inline constexpr size_t kMaxBusHello = 256;
 inline constexpr size_t kMostBusPasswords = 32;

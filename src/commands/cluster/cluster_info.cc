@@ -23,9 +23,8 @@ void write_levels(std::string_view kind, const std::array<LevelUse, kConsistenci
 }
 
 void write_move(const ClusterMove& move, int64_t now_ms, InfoText& out) {
-    constexpr std::string_view kKinds[] = {"none", "join", "leave", "replace"};
-    out.field("move", kKinds[static_cast<size_t>(move.kind)]);
-    out.field("move_node", node_name(move.subject));
+    out.field("move", move_kind_name(move.kind));
+    if (move.subject != 0) out.field("move_node", node_name(move.subject));
     if (move.replaced != 0) out.field("move_replaced", node_name(move.replaced));
     out.field("move_shards_done", move.shards_done);
     out.field("move_shards_total", move.shards_total);

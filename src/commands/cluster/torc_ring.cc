@@ -11,6 +11,7 @@
 #include "cluster/ring/level_steps.h"
 #include "commands/cluster/cluster_map.h"
 #include "commands/cluster/clustered.h"
+#include "commands/cluster/ring_change.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
@@ -54,10 +55,9 @@ double balance_of(const ClusterPicture& picture, const std::map<NodeId, Share>& 
 }
 
 void reply_move(ReplyWriter& reply, const ClusterMove& move, int64_t now_ms) {
-    constexpr std::string_view kKinds[] = {"none", "join", "leave", "replace"};
     reply.map(8);
-    reply_field(reply, "kind", kKinds[static_cast<size_t>(move.kind)]);
-    reply_field(reply, "node", node_name(move.subject));
+    reply_field(reply, "kind", move_kind_name(move.kind));
+    reply_field(reply, "node", move.subject == 0 ? "" : node_name(move.subject));
     reply_field(reply, "replaced", move.replaced == 0 ? "" : node_name(move.replaced));
     reply_field(reply, "shards-done", move.shards_done);
     reply_field(reply, "shards-total", move.shards_total);
@@ -169,28 +169,13 @@ void force_remove(Call& call, ClusterView& view) {
     reply_result(call, view.force_remove(node->id));
 }
 
-/// Block::arguments[0]: the change's number.
-void level_change_ended(Call& call, ClusterView& view) {
-    const auto outcome = view.level_change_outcome(static_cast<uint64_t>(call.client.block.arguments[0]));
-    if (!outcome)
-        return call.reply.error(
-            "ERR The change continues in the background; this command stopped waiting for it");
-    if (!*outcome) return call.reply.error("ERR " + outcome->error().message);
-    call.reply.ok();
-}
-
-/// Starts the change, and blocks the client until it has its outcome.
 void change_levels(Call& call, ClusterView& view, const LevelChange& change) {
     if (call.client.in_multi)
         return call.reply.error(
             "ERR Linearizable keys and their groups can't be changed inside a transaction");
     if (const auto wanted = change.applied_to(view.ring()); !wanted)
         return call.reply.error("ERR Nothing was changed: " + wanted.error().message);
-    const auto number = view.start_level_change(change);
-    if (!number) return call.reply.error(number.error().message);
-    call.client.block = {.kind = Block::Kind::level_change,
-                         .arguments = {static_cast<int64_t>(*number), 0},
-                         .finish = [](Call& later, bool) { clustered<level_change_ended>(later); }};
+    await_ring_change(call, view, change);
 }
 
 void ring_linearizable(Call& call, ClusterView& view) {
@@ -221,6 +206,15 @@ void set_coordinators(Call& call, ClusterView& view) {
     if (word_is(who, "all")) return choose_coordinators(call, view, Coordinators::all);
     if (word_is(who, "auto")) return choose_coordinators(call, view, Coordinators::automatic);
     call.reply.error(errors::kSyntax);
+}
+
+void set_replication_factor(Call& call, ClusterView& view) {
+    const auto factor = parse_integer(call.args[2]);
+    if (!factor || *factor < 1 || *factor > kMaxReplicationFactor)
+        return call.reply.error(
+            fmt::format("ERR The replication factor must be between 1 and {}", kMaxReplicationFactor));
+    await_ring_change(call, view,
+                      {.kind = LevelChange::Kind::set_factor, .replication_factor = static_cast<uint32_t>(*factor)});
 }
 
 std::string_view state_of(const ClusterNode& node) {
@@ -345,6 +339,9 @@ void ring_help(Call& call, ClusterView&) {
         "FORCE-REMOVE <node-id>",
         "    Remove a dead node at once, without a vote, and ban its id for good. Use it only when no",
         "    majority of the members is left: data that only the dead node held is lost.",
+        "REPLICATION-FACTOR <copies>",
+        "    Change the number of copies of each key per datacenter. All members must be up. The data moves",
+        "    in the background; asking for the present factor aborts that.",
         "SYNC-CLOCK",
         "    Set the cluster time, by which keys expire, to the median of the machines' clocks.",
         "LINEARIZABLE <ADD <prefix>|REMOVE <prefix>|LIST>",
@@ -363,6 +360,7 @@ constexpr CommandSpec kRingSubcommands[] = {
     {"force-remove", 3, kSteering, kAdminSlow, {}, clustered<force_remove>},
     {"help", 2, kLoading | kStale, kCatSlow, {}, clustered<ring_help>},
     {"linearizable", -3, kSteering, kAdminSlow, {}, clustered<ring_linearizable>},
+    {"replication-factor", 3, kSteering | kNoMulti, kAdminSlow, {}, clustered<set_replication_factor>},
     {"sync-clock", 2, kSteering, kAdminSlow, {}, clustered<sync_clock>},
 };
 

@@ -9,6 +9,7 @@
 #include "commands/backup_access.h"
 #include "commands/call.h"
 #include "commands/cluster/port_view.h"
+#include "commands/cluster_view.h"
 #include "commands/diagnostics.h"
 #include "commands/errors.h"
 #include "commands/families.h"
@@ -19,7 +20,15 @@ namespace torc {
 namespace {
 namespace config_command_cc {
 
+/// Once the node has a ring, the ring's replication factor is the one in effect.
+void note_replication_factor(NodeView& node) {
+    if (node.cluster() == nullptr) return;
+    if (const RingState ring = node.cluster()->ring(); ring.cluster_id != 0)
+        node.config().note("replication-factor", std::to_string(ring.replication_factor));
+}
+
 void get(Call& call) {
+    note_replication_factor(call.node);
     const auto found = call.node.config().get({call.args.begin() + 2, call.args.end()});
     call.reply.map(found.size());
     for (const auto& [name, value] : found) {
@@ -92,6 +101,7 @@ void reset_stats(Call& call) {
 }
 
 void rewrite(Call& call) {
+    note_replication_factor(call.node);
     Config& config = call.node.config();
     const bool users_have_a_file = !config.text("aclfile").empty();
     const auto done =

@@ -7,6 +7,7 @@
 
 #include "base/io/log.h"
 #include "cluster/ring/level_steps.h"
+#include "cluster/wire/bus_hello.h"
 #include "control/levels/admission_terms.h"
 
 namespace torc {
@@ -27,6 +28,15 @@ RingStep level_step(RingStep::Kind kind, const RingState& ring) {
     step.kind = kind;
     step.of_epoch = ring.epoch;
     return step;
+}
+
+uint16_t bus_version_for(LevelChange::Kind kind) {
+    return kind == LevelChange::Kind::set_factor ? kBusVersionFactorMoves : kBusVersionLinearizable;
+}
+
+/// Asking for the present replication factor aborts a change of it. That needs only a majority.
+bool aborts_move(const LevelChange& change, const RingState& ring) {
+    return ring.changes_factor() && change.replication_factor == ring.replication_factor;
 }
 
 std::unexpected<Error> unchanged(std::string_view why) {
@@ -191,7 +201,8 @@ std::optional<RingStep> LevelSwitcher::poll_change(const Topology& topology, int
     if (attempt_->has_begun)
         return end_change(unchanged(trouble_.empty() ? "another member gave up" : trouble_));
 
-    const Obstacle obstacle = obstacle_to(topology, *wanted);
+    const Obstacle obstacle =
+        aborts_move(*change, ring) ? Obstacle{} : obstacle_to(topology, *wanted, change->kind);
     if (waited_ms >= kLongestWaitMs && attempt_->has_proposed)
         return end_change(fail(ErrorKind::refused, kUndecided));
     if (!obstacle.text.empty()) {
@@ -199,24 +210,37 @@ std::optional<RingStep> LevelSwitcher::poll_change(const Topology& topology, int
         return end_change(unchanged(obstacle.text));
     }
     attempt_->has_proposed = true;
+    return first_step(ring, *change, *wanted);
+}
+
+/// Ends the change instead if the ring doesn't allow it.
+std::optional<RingStep> LevelSwitcher::first_step(const RingState& ring, const LevelChange& change,
+                                                  const LevelSwitch& wanted) {
+    if (aborts_move(change, ring)) return level_step(RingStep::Kind::abort, ring);
     RingStep step = level_step(RingStep::Kind::begin_switch, ring);
-    step.levels = *wanted;
+    step.levels = wanted;
+    if (change.kind == LevelChange::Kind::set_factor) {
+        if (const auto next = begin_factor_change(ring, change.replication_factor); !next)
+            return end_change(unchanged(next.error().message));
+        step.kind = RingStep::Kind::set_replication;
+        step.replication_factor = change.replication_factor;
+    }
     return step;
 }
 
-LevelSwitcher::Obstacle LevelSwitcher::obstacle_to(const Topology& topology,
-                                                   const LevelSwitch& wanted) const {
+LevelSwitcher::Obstacle LevelSwitcher::obstacle_to(const Topology& topology, const LevelSwitch& wanted,
+                                                   LevelChange::Kind kind) const {
     const RingState& ring = topology.ring->state();
     if (has_factor_for(cluster_.placement.factors(), wanted.keys))
         return {fmt::format("this node {}", kHasFactorPolicy)};
-    if (ring.move) return {fmt::format("node {} is joining or leaving", node_name(ring.move->subject))};
+    if (ring.move) return {ring.move->describe()};
     for (const RingMember& member : ring.members) {
         // A node that has just been paused or restarted is alive, and its link comes back in a moment.
         const Peer* const peer = topology.peer(member.id);
         if (!is_reachable(topology, member.id))
             return {fmt::format("node {} is down, and all members have to be up", node_name(member.id)),
                     peer != nullptr && peer->usable()};
-        if (member.id != cluster_.self && link_version_(member.id) < kBusVersionLinearizable)
+        if (member.id != cluster_.self && link_version_(member.id) < bus_version_for(kind))
             return {fmt::format("node {} has to be upgraded first", node_name(member.id))};
     }
     const bool is_in_sync = (topology.ring->owned(cluster_.self) & ~cluster_.settled_shards()).none();

@@ -2,6 +2,8 @@
 // change proposes the first step. Every member then prepares (SwitchPreparation), and the first member
 // that is up proposes the second step, or the abort if a member fails or the time runs out.
 //
+// A change of the replication factor is requested and checked in the same way, and then goes on as a move.
+//
 // Thread rule: the control thread, except for changes(). Times are monotonic.
 #pragma once
 
@@ -55,7 +57,7 @@ class SwitchPreparation {
     std::optional<Lsn> sync_lsn_;
 };
 
-/// The requests to change the ring's linearizable keys or their grouping, from their arrival at this node to
+/// The requested changes, from their arrival at this node to
 /// their outcome. They are served one after another. Any thread.
 class LevelChangeQueue {
   public:
@@ -111,7 +113,10 @@ class LevelSwitcher {
     std::string trouble_of_switch(const Topology& topology, int64_t now_ms) const;
     bool is_reachable(const Topology& topology, NodeId member) const;
     std::optional<RingStep> poll_change(const Topology& topology, int64_t now_ms, bool may_propose);
-    Obstacle obstacle_to(const Topology& topology, const LevelSwitch& wanted) const;
+    std::optional<RingStep> first_step(const RingState& ring, const LevelChange& change,
+                                       const LevelSwitch& wanted);
+    Obstacle obstacle_to(const Topology& topology, const LevelSwitch& wanted,
+                         LevelChange::Kind kind = LevelChange::Kind::set_coordinators) const;
     std::nullopt_t end_change(Result<void> outcome);
     void regroup_if_wanted(const Topology& topology, int64_t now_ms);
 

@@ -1,5 +1,6 @@
-// The members' reports on how far they have prepared the ring's next step, during a move of linearizable keys
-// or a level switch. Each member sends its report to all others, because any of them may propose that step.
+// The members' reports on how far they have prepared the ring's next step, during a move of linearizable
+// keys, a change of the replication factor or a switch. Each member sends its report to all others, because
+// any of them may propose that step.
 //
 // Message: u64 cluster id, u64 epoch, u8 SwitchStage, 128 bytes with one bit per shard, text failure.
 //

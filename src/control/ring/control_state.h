@@ -18,6 +18,7 @@ struct ControlSettings {
     std::string directory;
     RingMember self;
     uint32_t replication_factor = 3;
+    bool is_factor_given = false;  // and not just the default
     /// For a ring that this node founds. With `all` the node also never starts an automatic switch.
     Coordinators coordinators = Coordinators::automatic;
     bool is_linearizable = false;  // all keys of a ring that this node founds

@@ -17,14 +17,14 @@ constexpr int64_t kTendMs = 250;
 /// A move is aborted when a node that gains shards is down for so long.
 constexpr int64_t kGiveUpJoinerMs = 30'000;
 
-/// True if the ring's move gives shards to a member that has long been down. That member can't be replaced
-/// while the move runs.
+/// True if the ring's move needs a member that has long been down. That member can't be replaced while
+/// the move runs.
 bool waits_for_lost_member(const ControlState& state, const RingState& ring) {
     return ring.move && std::ranges::any_of(ring.members, [&](const RingMember& member) {
                const Member* const known = state.membership.find(member.id);
                return known != nullptr && known->liveness == Liveness::down &&
                       state.now_ms() - known->since_ms > kGiveUpJoinerMs &&
-                      !RingTable(ring).gained(member.id).empty();
+                      (ring.changes_factor() || !RingTable(ring).gained(member.id).empty());
            });
 }
 
@@ -35,7 +35,8 @@ void log_coordination(const RingState& before, const RingState& after) {
             "The ring has switched to one coordinator for all slots. TORC.RING COORDINATORS ALL undoes that");
     for (const RingMember& member : after.members)
         if (has_one && after.is_spare(member.id) && !before.is_spare(member.id))
-            log_warning("Node {} has joined as a spare. {}", node_name(member.id), kHowToShard);
+            log_warning("Node {} has {} a spare. {}", node_name(member.id),
+                        before.member(member.id) == nullptr ? "joined as" : "become", kHowToShard);
     if (has_one && after.move && after.move->kind == RingMove::Kind::join && !before.move &&
         before.takes_spares(after.member(after.move->subject)->datacenter)) {
         log_warning(
@@ -43,6 +44,20 @@ void log_coordination(const RingState& before, const RingState& after) {
             "slots will get CROSSSLOT until it is drained",
             node_name(after.move->subject));
     }
+}
+
+void log_factor(const RingState& before, const RingState& after, const ControlSettings& settings) {
+    const uint32_t factor = after.replication_factor;
+    if (after.changes_factor() && !before.changes_factor())
+        log_notice("The replication factor is changing from {} to {}", factor, after.next_factor());
+    if (after.cluster_id == 0 || (before.cluster_id != 0 && before.replication_factor == factor)) return;
+    if (before.cluster_id != 0) log_notice("The replication factor is now {}", factor);
+    if (settings.is_factor_given && settings.replication_factor != factor)
+        log_warning(
+            "replication-factor {0} is ignored, because this cluster's factor is {1}. Correct the directive, "
+            "or "
+            "run TORC.RING REPLICATION-FACTOR {0}",
+            settings.replication_factor, factor);
 }
 
 void log_levels(const RingState& before, const RingState& after) {
@@ -72,6 +87,7 @@ void RingDriver::on_ring_adopted(const RingState& before) {
         log_notice("Ring epoch {}: {} members{}", ring.epoch, ring.members.size(),
                    ring.move ? ", moving" : "");
     log_levels(before, ring);
+    log_factor(before, ring, state_.settings);
     if (before.cluster_id == ring.cluster_id) log_coordination(before, ring);
     if (draining_ && ring.cluster_id != 0 && ring.member(cluster_.self) == nullptr) {
         draining_ = false;
@@ -91,8 +107,7 @@ bool RingDriver::leads() const {
         const Member* known = state_.membership.find(member.id);
         if (disks.state_of(member.id) >= DiskState::stalled) continue;  // it can't sync a proposal
         // Not who comes, and not who can't take the present ring, as when its disk is full.
-        const bool comes =
-            ring.move && ring.move->kind != RingMove::Kind::leave && ring.move->subject == member.id;
+        const bool comes = ring.move && ring.move->adds_owner() && ring.move->subject == member.id;
         if (known != nullptr && known->liveness == Liveness::alive && !comes &&
             known->facts.ring_epoch >= ring.epoch)
             return false;
@@ -117,7 +132,8 @@ std::vector<ShardId> RingDriver::to_be_filled(const RingTable& table, NodeId mem
 
 bool RingDriver::move_is_complete(const RingState& ring) const {
     const RingTable& table = *cluster_.topology()->ring;
-    if (table.epoch() != ring.epoch || !groups_have_moved(table)) return false;
+    if (table.epoch() != ring.epoch || !groups_have_moved(table) || factor_preparation_.holds_up(ring))
+        return false;
     for (const RingMember& member : ring.members) {
         const std::vector<ShardId> gained = to_be_filled(table, member.id);
         if (gained.empty()) continue;
@@ -164,14 +180,13 @@ void RingDriver::tend_move() {
     } else if (is_complete) {
         step.kind = RingStep::Kind::finish;
         log_notice("All moving shards have been transferred: finishing epoch {}", ring.epoch);
-    } else if (ring.move->kind != RingMove::Kind::leave && ms - gone_since_ms > kGiveUpJoinerMs) {
+    } else if (ring.move->adds_owner() && ms - gone_since_ms > kGiveUpJoinerMs) {
         step.kind = RingStep::Kind::abort;
         log_warning("Node {} went down while shards were being moved to it: aborting",
                     node_name(ring.move->subject));
-    } else if (ring.move->kind == RingMove::Kind::leave && waits_for_lost_member(state_, ring)) {
+    } else if (!ring.move->adds_owner() && waits_for_lost_member(state_, ring)) {
         step.kind = RingStep::Kind::abort;
-        log_warning("A member that was to get shards of node {} is down: aborting",
-                    node_name(ring.move->subject));
+        log_warning("A member that the move needs is down while {}: aborting", ring.move->describe());
     } else {
         return;
     }
@@ -304,8 +319,9 @@ void RingDriver::poll_levels() {
         ShardSet& ready = step_reports_.own(ring).groups;
         ready |= groups_ready_to_move(*state_.settings.level_host, *table, moving_groups(*table) & ~ready);
     }
+    factor_preparation_.on_tick(now_ms);
     // The report goes first, so that a failure is known by the time of the abort.
-    if (moves_groups || ring.level_switch)
+    if (moves_groups || ring.changes_factor() || ring.level_switch)
         state_.links.send(ControlFrame::step_report, step_reports_.take_outgoing(ring, now_ms));
     if (!step) return;
     step->now_ms = state_.clock.wall_ms();
@@ -324,8 +340,7 @@ bool RingDriver::stop_stranded_move(const RingState& ring) {
         return true;
     }
     state_.keeper.note_once("The move is aborted: " + obstacle);
-    if (ring.move->kind != RingMove::Kind::leave)
-        state_.links.send(ring.move->subject, ControlFrame::join_refusal, obstacle);
+    if (ring.move->adds_owner()) state_.links.send(ring.move->subject, ControlFrame::join_refusal, obstacle);
     RingStep step;
     step.kind = RingStep::Kind::abort;
     step.of_epoch = ring.epoch;

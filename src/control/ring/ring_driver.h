@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/io/repeated_warning.h"
+#include "control/levels/factor_preparation.h"
 #include "control/levels/level_switcher.h"
 #include "control/ring/control_state.h"
 #include "control/ring/tombstone_limit.h"
@@ -57,6 +58,7 @@ class RingDriver {
     StepReports step_reports_{cluster_.self};
     LevelSwitcher level_switcher_{cluster_, *state_.settings.level_host, step_reports_,
                                   [this](NodeId peer) { return state_.links.version(peer); }};
+    FactorPreparation factor_preparation_{cluster_, *state_.settings.level_host, step_reports_};
     uint64_t checked_cluster_id_ = 0;  // the ring that was compared with `cluster-linearizable`
     TombstoneLimit tombstone_limit_{cluster_};
     RepeatedWarning tombstones_stay_{state_.clock};

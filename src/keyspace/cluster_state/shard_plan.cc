@@ -10,8 +10,6 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMostReplicas = 16;
-
 Replica replica_of(const Topology& topology, const ClusterCore& cluster, NodeId id, ShardId shard) {
     Replica replica;
     replica.id = id;
@@ -86,7 +84,7 @@ void make_shard_plan(ShardPlan& plan, const Topology& topology, const ClusterCor
         return copies == kAllOwners || ring.rank(owners, id) < copies;
     };
     for (const NodeId id : ring.owners(shard)) {
-        if (plan.replicas.size() == kMostReplicas) break;
+        if (plan.replicas.size() == kMaxShardReplicas) break;
         if (!keeps(ring.owners(shard), id)) continue;
         plan.replicas.push_back(replica_of(topology, cluster, id, shard));
         plan.replicas.back().owner = true;
@@ -97,7 +95,7 @@ void make_shard_plan(ShardPlan& plan, const Topology& topology, const ClusterCor
         const auto known = std::ranges::find(plan.replicas, id, &Replica::id);
         if (known != plan.replicas.end()) {
             known->next_owner = true;
-        } else if (plan.replicas.size() < kMostReplicas) {
+        } else if (plan.replicas.size() < kMaxShardReplicas) {
             plan.replicas.push_back(replica_of(topology, cluster, id, shard));
             plan.replicas.back().next_owner = true;
         }

@@ -21,7 +21,7 @@ class Story {
 
     void play() {
         if (cluster.up(1)) cluster.propose(1, Cluster::replace(4, 3));
-        if (cluster.up(2)) cluster.propose(2, Cluster::replication(2));
+        if (cluster.up(2)) cluster.propose(2, Cluster::replication(7));
         cluster.start(4);
         cluster.run(300);
         if (cluster.up(2) && cluster.ring(2).move) cluster.propose(2, cluster.finish(2));
@@ -165,8 +165,9 @@ class Chaos {
             if (cluster.ring(id).epoch > cluster.ring(newest).epoch) newest = id;
         const RingState ring = cluster.ring(newest);
         for (const RingMember& member : ring.members) {
-            const uint32_t factor = cluster.ring(member.id).replication_factor % 7 + 1;
-            const auto ended = cluster.wish(member.id, Cluster::replication(factor));
+            const bool has_all = cluster.ring(member.id).coordinators == Coordinators::all;
+            const Coordinators other = has_all ? Coordinators::automatic : Coordinators::all;
+            const auto ended = cluster.wish(member.id, Cluster::coordination(other));
             EXPECT_EQ(ended.kind, ring.move ? Kind::refused : Kind::done) << ended.text;
         }
         cluster.run(3000);

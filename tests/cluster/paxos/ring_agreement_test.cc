@@ -138,8 +138,8 @@ TEST(RingAgreement, AStragglerIsAnsweredWithTheNewerRing) {
     cluster.form(3);
     cluster.gossips = false;
     cluster.nodes[3].side = 1;
-    EXPECT_EQ(cluster.wish(1, Cluster::replication(2)).kind, Kind::done);
-    EXPECT_EQ(cluster.wish(1, Cluster::replication(1)).kind, Kind::done);
+    EXPECT_EQ(cluster.wish(1, Cluster::replication(4)).kind, Kind::done);
+    EXPECT_EQ(cluster.wish(1, Cluster::replication(6)).kind, Kind::done);
     cluster.nodes[3].side = 0;
     EXPECT_EQ(cluster.ring(3).replication_factor, 3u);
     EXPECT_EQ(cluster.wish(3, Cluster::replication(5)).kind, Kind::done);
@@ -152,10 +152,10 @@ TEST(RingAgreement, AVoterThatIsBehindCatchesUpAndVotes) {
     cluster.form(3);
     cluster.gossips = false;
     cluster.nodes[3].side = 1;
-    EXPECT_EQ(cluster.wish(1, Cluster::replication(2)).kind, Kind::done);
+    EXPECT_EQ(cluster.wish(1, Cluster::replication(4)).kind, Kind::done);
     cluster.nodes[3].side = 0;
     cluster.nodes[2].side = 1;
-    EXPECT_EQ(cluster.wish(1, Cluster::replication(1)).kind, Kind::done) << "with the vote of 3";
+    EXPECT_EQ(cluster.wish(1, Cluster::replication(6)).kind, Kind::done) << "with the vote of 3";
 }
 
 TEST(RingAgreement, AMinorityMakesNoStepAndLearnsWhenHealed) {
@@ -163,11 +163,11 @@ TEST(RingAgreement, AMinorityMakesNoStepAndLearnsWhenHealed) {
     cluster.form(5);
     for (const NodeId id : {1, 2}) cluster.nodes[id].side = 1;
     const uint64_t minority = cluster.propose(1, Cluster::leave(3));
-    EXPECT_EQ(cluster.wish(4, Cluster::replication(2)).kind, Kind::done);
+    EXPECT_EQ(cluster.wish(4, Cluster::replication(4)).kind, Kind::done);
     cluster.run(15'000);  // the last round is let end
     ASSERT_TRUE(cluster.nodes[1].wishes[minority]);
     EXPECT_EQ(cluster.nodes[1].wishes[minority]->kind, Kind::gave_up);
-    EXPECT_EQ(cluster.ring(1).replication_factor, 3u);
+    EXPECT_EQ(cluster.ring(1).next_factor(), 3u);
     cluster.heal();
     cluster.run(2000);
     EXPECT_EQ(cluster.ring(1), cluster.ring(4));
@@ -240,7 +240,7 @@ void force_from_two_sides(uint64_t seed, std::vector<NodeId> by_one, std::vector
     // Removals that gave way are asked for once more; then the two that are left agree as ever.
     for (const NodeId dead : {3, 4, 5}) EXPECT_TRUE(cluster.core(1).force(Cluster::remove(dead)));
     cluster.collect(1);
-    EXPECT_EQ(cluster.wish(2, Cluster::replication(2)).kind, Kind::done);
+    EXPECT_EQ(cluster.wish(2, Cluster::replication(4)).kind, Kind::done);
     cluster.run(500);
     EXPECT_EQ(cluster.ring(1), cluster.ring(2));
     EXPECT_EQ(cluster.ring(1).members.size(), 2u);
@@ -259,7 +259,7 @@ TEST(RingAgreement, AForcedRingWinsOverOneThatAMajorityChoseForTheSameEpoch) {
     Cluster cluster(13);
     cluster.form(3);
     cluster.nodes[1].side = 1;
-    EXPECT_EQ(cluster.wish(2, Cluster::replication(2)).kind, Kind::done);
+    EXPECT_EQ(cluster.wish(2, Cluster::replication(4)).kind, Kind::done);
     cluster.forced = true;
     ASSERT_TRUE(cluster.core(1).force(Cluster::remove(3)));
     cluster.collect(1);
@@ -317,7 +317,7 @@ TEST(RingAgreement, ManyRivalsAllComeToAnEnd) {
         cluster.form(5);
         std::map<NodeId, uint64_t> wishes;
         for (NodeId id = 1; id <= 5; ++id)
-            wishes[id] = cluster.propose(id, Cluster::replication(static_cast<uint32_t>(id % 2 + 1)));
+            wishes[id] = cluster.propose(id, Cluster::coordination(static_cast<Coordinators>(id % 2 + 1)));
         cluster.run(9000);
         for (const auto& [id, wish] : wishes) {
             ASSERT_TRUE(cluster.nodes[id].wishes[wish]) << "node " << id;

@@ -6,6 +6,7 @@
 
 #include "cluster/paxos/agreement_state.h"
 #include "cluster/paxos/step_verdict.h"
+#include "cluster/ring/token_allocator.h"
 
 namespace torc {
 namespace {
@@ -120,15 +121,53 @@ TEST(LinearizableRing, OneGroupSurvivesSparesDatacentersAndManualFailover) {
 
 TEST(LinearizableRing, StepsThatWouldBreakTheGroupsAreRefused) {
     const RingState three = linearizable(3);
-    RingStep owner{Kind::join, node(4)}, all = step_of(Kind::set_coordination),
-                                         fewer = step_of(Kind::set_replication);
+    RingStep owner{Kind::join, node(4)}, all = step_of(Kind::set_coordination);
     owner.may_be_spare = false;
     all.coordinators = Coordinators::all;
-    fewer.replication_factor = 2;
-    for (const RingStep& step : {owner, all, fewer}) EXPECT_TRUE(is_refused(three, step));
+    for (const RingStep& step : {owner, all}) EXPECT_TRUE(is_refused(three, step));
     EXPECT_TRUE(
         is_refused(switched(leaderless(3), {"a"}, Coordinators::automatic), step_of(Kind::switch_to_one)));
     EXPECT_TRUE(is_refused(three, {Kind::join, node(4), 0, three.epoch - 1}));
+}
+
+RingState changing_factor(const RingState& ring, uint32_t factor) {
+    return after(ring, {Kind::set_replication, {}, 0, 0, factor});
+}
+
+TEST(FactorChange, AShardedRingStaysBalanced) {
+    RingState ring = leaderless(5);
+    for (const uint32_t factor : {4U, 2U, 5U, 1U}) {
+        const RingState begun = changing_factor(ring, factor);
+        EXPECT_EQ(RingTable(begun).owners(9).size(), ring.replication_factor);
+        EXPECT_EQ(RingTable(begun).next_owners(9).size(), factor);
+        ring = moved(begun);
+        EXPECT_EQ(ring.replication_factor, factor);
+        EXPECT_LE(balance_of(ring).worst_over_mean, 1.05) << factor;
+        EXPECT_EQ(encode_ring(ring).front(), 1) << "every release can read it";
+    }
+}
+
+TEST(FactorChange, OneCoordinatorStaysAndEachDatacenterGetsSpares) {
+    RingState ring = *make_first_owner(linearizable(3), 3);
+    for (const NodeId id : {4, 5}) ring = moved(after(ring, {Kind::join, {id, "far", "r", 16}}));
+    ring = moved(changing_factor(ring, 1));
+    const RingTable table(ring);
+    EXPECT_THAT(std::vector(table.owners(0).begin(), table.owners(0).end()), testing::ElementsAre(3, 4));
+    EXPECT_TRUE(ring.is_spare(1) && ring.is_spare(2) && ring.is_spare(5));
+    ring = changing_factor(ring, 2);
+    EXPECT_FALSE(ring.move || ring.takes_spares("dc") || ring.takes_spares("far"));
+}
+
+TEST(FactorChange, AnAbortOrAForcedRemovalKeepsThePresentFactor) {
+    const RingState begun = changing_factor(leaderless(3), 2);
+    EXPECT_FALSE(begun.may_switch());
+    for (const RingStep& step : {step_of(Kind::abort), RingStep{Kind::force_remove, {}, 2}})
+        EXPECT_EQ(after(begun, step).next_factor(), 3U);
+    for (const uint32_t invalid : {0U, 3U, 8U}) {
+        RingState ring = begun;
+        ring.move->replication_factor = invalid;
+        EXPECT_FALSE(decode_ring(encode_ring(ring)));
+    }
 }
 
 TEST(LevelSwitch, OnlyTheKeysThatChangeWait) {
