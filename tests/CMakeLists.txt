@@ -41,7 +41,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     OtherModes/LargeFrames.* Common/LargeFrames.ATransfer*
     OtherModes/CachingClients.* SubscribersOfTwoPorts.*
-    Modes/FactorChanges.*
+    Modes/FactorChanges.* Modes/DatabaseSwaps.*
     ClusterWalks.SortAcross* ClusterWalks.ALargeFlush* */FailedClusterReads.A* PartialCopies.*LoneReplica*
     Levels/DiskFaults.ARestartEnds* Quorum/FailedLogs.* Levels/DiskFaults.ANodeThatHangs*/Linearizable
     OtherModes/EmptyNode.* */EmptyNode.Is* */EmptyNode.Waits* */EmptyFounder.* */AutoReaping.*

@@ -98,6 +98,7 @@ struct ClusterPicture {
     bool may_be_named_primary = false;  // this node, by its own Sentinel or another
     /// Shards whose consensus group has no leader that this node can reach (control/levels/leader_reach.h).
     unsigned shards_without_leader = 0;
+    uint64_t last_swap_epoch = 0;  // of the latest SWAPDB; 0: there was none
 
     const ClusterNode* node(NodeId id) const {
         for (const ClusterNode& node : nodes)

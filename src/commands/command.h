@@ -166,7 +166,7 @@ enum class Spread : uint8_t {
     by_cursor,  // on the node that answers for the slot in args[1]
     flush,      // as a flush of each shard
     this_node,  // where it was asked, also before that node has joined
-    refused,
+    ring_step,  // as a change of the ring, on the node that was asked and outside transactions (SWAPDB)
     transaction,  // where the keys of the queued commands are coordinated (EXEC)
     watch,        // where the transaction will run, which keeps the watch (WATCH)
     wait,         // on each node that has coordinated this client's writes (WAIT)

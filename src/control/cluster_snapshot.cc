@@ -164,6 +164,7 @@ void SnapshotMaker::refresh(int64_t clock_skew_ms, bool is_draining) {
     picture.clock_skew_ms = clock_skew_ms;
     picture.replication_factor =
         state.cluster_id != 0 ? state.replication_factor : state_.settings.replication_factor;
+    picture.last_swap_epoch = state.last_swap ? state.last_swap->epoch : 0;
     picture.coordinators = state.coordinators;
     picture.decides_as_one = ring.decides_as_one();
     picture.shards_without_leader =

@@ -53,6 +53,7 @@ class ClusterExport {
     }
     Result<Listers> find_listers();
     Result<bool> has_database(unsigned db);
+    Result<std::string> last_swap();
     Result<void> add_database(const Listers& listers);
     Result<void> add_listed_by(const std::string& node, size_t listers);
     Result<void> add_keys(const std::string& node, std::span<const ReplyTree> names);
@@ -160,6 +161,14 @@ Result<bool> ClusterExport::has_database(unsigned db) {
     return false;
 }
 
+/// A text that changes with each SWAPDB.
+Result<std::string> ClusterExport::last_swap() {
+    const auto info = ask(cluster_.first_node, {"INFO", "cluster"});
+    if (!info) return fail(info.error());
+    const size_t at = std::min(info->text.find("last_swapdb_epoch:"), info->text.size());
+    return info->text.substr(at, info->text.find('\r', at) - at);
+}
+
 Result<void> ClusterExport::add_database(const Listers& listers) {
     listers_done_ = 0;
     for (const auto& [node, slots] : listers) {
@@ -184,6 +193,8 @@ Result<void> ClusterExport::run() {
     for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);
     const auto before = find_listers();
     if (!before) return fail(before.error());
+    const auto swap_before = last_swap();
+    if (!swap_before) return fail(swap_before.error());
     for (;; ++db_) {
         if (auto added = add_database(*before); !added) return added;
         const auto more = has_database(db_ + 1);
@@ -193,6 +204,10 @@ Result<void> ClusterExport::run() {
     const auto after = find_listers();
     if (!after) return fail(after.error());
     if (*after != *before) return fail(ErrorKind::refused, "slots moved during the export: try again");
+    const auto swap_after = last_swap();
+    if (!swap_after) return fail(swap_after.error());
+    if (*swap_after != *swap_before)
+        return fail(ErrorKind::refused, "SWAPDB ran during the export: try again");
     return out_.end();
 }
 

@@ -164,21 +164,22 @@ Result<void> StreamImport::copy_keys_of(const Command& command) {
     return {};
 }
 
-/// Commands without keys, such as FLUSHALL and FUNCTION LOAD, are safe to repeat.
+/// Commands without keys, such as FLUSHALL and FUNCTION LOAD, are safe to repeat. SWAPDB is not: it may have
+/// run already, and so may later commands.
 Result<void> StreamImport::repeat_keyless(const Command& command) {
+    const auto start_over = [this](std::string_view why) {
+        needs_snapshot_ = true;
+        return fail(ErrorKind::io, fmt::format("it {}, so all keys are copied again", why));
+    };
+    if (word_is(command.words[0], "swapdb"))
+        return start_over("ran SWAPDB, which the target hasn't confirmed");
     const std::vector<std::string_view> words(command.words.begin(), command.words.end());
     const auto reply = target_.ask(command.db, words);
     if (!reply) return fail(reply.error());
-    const bool swaps = word_is(command.words[0], "swapdb");
-    if ((swaps || drops_slots(words)) && reply->starts_with('-')) {
-        needs_snapshot_ = true;
-        return fail(ErrorKind::io,
-                    fmt::format("it {}, which the target refuses, so all keys are copied again",
-                                swaps ? "ran SWAPDB" : "dropped slots"));
-    }
+    if (drops_slots(words) && reply->starts_with('-'))
+        return start_over("dropped slots, which the target refuses");
     if (reply->starts_with('-')) leave_out(command.words[0], reply_tree(*reply).text);
-    const bool drops_keys =
-        swaps || word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb");
+    const bool drops_keys = word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb");
     if (!drops_keys) return {};
     for (const auto& [key, offset] : std::map(copied_))
         if (offset >= command.end)

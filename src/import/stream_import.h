@@ -9,7 +9,7 @@
 //   - all commands that an earlier run may have sent before it crashed;
 //   - a key that is about to expire, since the target may drop it before its extension arrives.
 //
-// A new snapshot is needed if the target refuses SWAPDB, as a cluster does, or if the source drops slots.
+// A new snapshot is needed if the target doesn't confirm a SWAPDB, or if the source drops slots.
 //
 // One thread.
 #pragma once
@@ -62,7 +62,7 @@ class StreamImport {
     Result<void> flush();
 
     /// True after an io error for a command that can't be copied key by key: a SWAPDB that the target
-    /// refuses. The stream must not be resumed then.
+    /// hasn't confirmed. The stream must not be resumed then.
     bool needs_snapshot() const { return needs_snapshot_; }
     const Report& report() const { return report_; }
 

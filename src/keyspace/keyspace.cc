@@ -128,7 +128,7 @@ Value StoreKeyspace::shown_string(std::string_view key, const Value& in_parts, u
 void StoreKeyspace::changed(const KeyRef& key) {
     KeyspaceCounters::add(run_.counters.changes);
     if (!run_.watches.any(key.shard())) return;
-    const DatabaseKey watched = shown(key.bytes);
+    const DatabaseKey watched = watched_as(key.bytes);
     run_.watches.touch(key.shard(), watched.db, watched.key);
 }
 

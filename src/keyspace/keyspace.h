@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/wire/cell_name.h"
+#include "cluster/wire/database_numbers.h"
 #include "cluster/wire/shard_set.h"
 #include "commands/keyspace.h"
 #include "commands/large_values.h"
@@ -142,6 +143,7 @@ struct RunningCommand {
     /// The command's result depends on something having expired, in `expiry_shard`.
     bool saw_expiry = false;
     ShardId expiry_shard = 0;
+    DatabaseNumbers databases;  // of this turn's ring; the identity on a single server
 };
 
 class StoreKeyspace : public Keyspace, public LargeValues {
@@ -210,8 +212,12 @@ class StoreKeyspace : public Keyspace, public LargeValues {
 
   protected:
     DbId watch_db() const { return static_cast<DbId>(db_); }
-    /// The database and key that watches, events and blocked commands know a stored name by.
+    /// The database and key that events and blocked commands know a stored name by.
     DatabaseKey shown(std::string_view name) const {
+        return run_.cells != nullptr ? run_.databases.key_of(name) : DatabaseKey{watch_db(), name};
+    }
+    /// The same for the WatchTable.
+    DatabaseKey watched_as(std::string_view name) const {
         return run_.cells != nullptr ? split_cell_name(name) : DatabaseKey{watch_db(), name};
     }
     KeyRef ref(std::string_view key) {

@@ -3,7 +3,7 @@
 // at it in EXEC.
 //
 // Databases are logical here: after SWAPDB a watch stays with the number that the client had selected, as in
-// Redis.
+// Redis. On a cluster the table has the numbers of cell names, and a swap fails the watches of its databases.
 //
 // A connection's WatchState is shared with the tables; a connection that has stopped watching marks it dead,
 // and dead ones leave the tables when their key is next touched or in sweep().
@@ -26,6 +26,7 @@ struct WatchState {
         DbId db;  // logical
         std::string name;
         bool expired;  // already when it was watched: then its removal changes nothing
+        DbId table_db = 0;  // as the WatchTable knows it
     };
     std::atomic<bool> dirty{false};
     std::atomic<bool> dead{false};

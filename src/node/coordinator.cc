@@ -44,6 +44,7 @@ Coordinator::Coordinator(WorkerCore& worker)
     worker.run.pages.snapshots = peers_.cluster.snapshots.get();
     worker.run.pages.is_on_cluster = true;
     worker.run.topology = &topology();
+    worker.run.databases = adopted_ring_->state().databases;
 }
 
 Coordinator::~Coordinator() = default;

@@ -347,13 +347,14 @@ std::vector<DatabaseFacts> NodeFaces::databases() const {
         const auto topology = node_.cluster->topology();
         for (unsigned db = 0; db < node_.cluster->databases; ++db) {
             DatabaseFacts facts{.db = db};
+            const DbId stored = topology->ring->state().databases.stored(static_cast<DbId>(db));
             for (ShardId shard = 0; shard < kShards; ++shard) {
                 const DatabaseSizes& sizes = node_.cluster->cells[shard].by_db;
-                const int64_t keys = sizes.keys(static_cast<DbId>(db));
+                const int64_t keys = sizes.keys(stored);
                 if (keys <= 0 || !topology->ring->owns(node_.cluster->self, shard)) continue;
                 facts.keys += static_cast<uint64_t>(keys);
                 facts.expires +=
-                    static_cast<uint64_t>(std::max<int64_t>(sizes.with_expiry(static_cast<DbId>(db)), 0));
+                    static_cast<uint64_t>(std::max<int64_t>(sizes.with_expiry(stored), 0));
             }
             if (facts.keys != 0) all.push_back(facts);
         }

@@ -59,7 +59,7 @@ class FakeCluster final : public ClusterView {
     Result<void> move_primary() override { return note("move primary"); }
     Result<void> reset(bool hard) override { return note(hard ? "reset hard" : "reset soft"); }
     Result<uint64_t> start_level_change(const LevelChange& change) override {
-        constexpr const char* kKinds[] = {"add", "remove", "regroup", "factor"};
+        constexpr const char* kKinds[] = {"add", "remove", "regroup", "factor", "swap"};
         const auto noted =
             note(fmt::format("{} '{}'", kKinds[static_cast<size_t>(change.kind)], change.prefix));
         if (!noted) return fail(noted.error());

@@ -256,6 +256,23 @@ TEST_F(LevelPlanes, AnOlderMemberGetsNoRingThatItCannotRead) {
     form(3);
     ask(1, {.kind = Kind::set_factor, .replication_factor = 2});
     EXPECT_THAT(outcome_after(25), HasSubstr(node_name(3) + " has to be upgraded"));
+    ask(1, {.kind = Kind::swap_databases, .second_db = 1});
+    EXPECT_THAT(outcome_after(25), HasSubstr(node_name(3) + " has to be upgraded"));
+}
+
+TEST_F(LevelPlanes, AfterASwapNeitherAnOlderNodeNorOneWithKeysCanJoin) {
+    form(1);
+    ask(1, {.kind = Kind::swap_databases, .second_db = 1});
+    ASSERT_EQ(outcome_after(1000), "OK");
+    old_ = {2};
+    old_version_ = 9;
+    for (const NodeId id : {2, 3, 4}) add(id, {1});
+    core(3).cells[0].keys = 1;
+    run_ms(5000);
+    EXPECT_THAT(last_note(2), HasSubstr("doesn't support SWAPDB"));
+    EXPECT_THAT(last_note(3), HasSubstr("import the keys"));
+    EXPECT_EQ(ring(1).members.size(), 2U);
+    EXPECT_EQ(ring(4).databases.stored(0), 1);
 }
 
 TEST_F(LevelPlanes, AnOlderMemberOrAKeyPolicyPreventsASwitch) {

@@ -429,7 +429,8 @@ Result<void> RingAgreement::open() {
 }
 
 Result<void> RingAgreement::found(const RingMember& self, uint32_t replication_factor,
-                                  Coordinators coordinators, bool is_linearizable) {
+                                  Coordinators coordinators, bool is_linearizable,
+                                  const DatabaseNumbers& databases) {
     if (ring().cluster_id != 0) return fail(ErrorKind::refused, "this node belongs to a ring already");
     if (self.id != impl_->self || self.vnodes == 0 || self.vnodes > kMaxVnodes ||
         self.datacenter.size() > kMaxPlaceName || self.rack.size() > kMaxPlaceName)
@@ -441,7 +442,9 @@ Result<void> RingAgreement::found(const RingMember& self, uint32_t replication_f
     uint64_t cluster_id = 0;
     while (cluster_id == 0) cluster_id = impl_->rng.next();
     const auto make_ring = is_linearizable ? found_linearizable_ring : found_ring;
-    return impl_->adopt(make_ring(cluster_id, replication_factor, self, coordinators), {});
+    RingState founded = make_ring(cluster_id, replication_factor, self, coordinators);
+    founded.databases = databases;
+    return impl_->adopt(std::move(founded), {});
 }
 
 Result<void> RingAgreement::dissolve() {

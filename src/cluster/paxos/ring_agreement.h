@@ -51,19 +51,21 @@ struct RingStep {
         begin_switch,
         finish_switch,
         abort_switch,
+        begin_swap,  // lapses and ends like a switch
     };
     Kind kind = Kind::join;
     RingMember member;      // join, replace: who comes (vnodes, datacenter and rack filled in)
     NodeId node = 0;        // leave, force_remove, make_first: who; replace: the dead one
     /// The epoch that is meant; in others the step lapses. For finish, abort, the steps of level_steps.h, and
     /// for leave and set_replication unless 0. A join or a replacement with one lapses only on a ring that
-    /// has used levels.
+    /// has used levels or swaps.
     uint64_t of_epoch = 0;
     uint32_t replication_factor = 0;  // set_replication
     Coordinators coordinators = Coordinators::automatic;  // set_coordination
     bool may_be_spare = true;  // join: false while a node can't read a ring with spares
     LevelSwitch levels = {};   // begin_switch
     int64_t now_ms = 0;        // finish_switch: the cluster time
+    DatabaseSwap swap = {};    // begin_swap
 };
 
 class RingAgreement {
@@ -102,7 +104,8 @@ class RingAgreement {
     Result<void> open();
     /// Only while ring().cluster_id is 0.
     Result<void> found(const RingMember& self, uint32_t replication_factor,
-                       Coordinators coordinators = Coordinators::automatic, bool is_linearizable = false);
+                       Coordinators coordinators = Coordinators::automatic, bool is_linearizable = false,
+                       const DatabaseNumbers& databases = {});
     /// Leaves a ring of one, or one that this node was removed from, to be let into another: back to
     /// cluster_id 0. Later rings of the same cluster that name this node are welcome, those up to now aren't.
     Result<void> dissolve();

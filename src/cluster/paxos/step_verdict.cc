@@ -74,8 +74,8 @@ StepVerdict judge_arrival(const RingState& ring, const RingStep& step) {
     const NodeId id = step.member.id;
     if (is_barred(ring, id))
         return refused(fmt::format("{} was removed by force and may not come back", node_name(id)), true);
-    // The node was checked against the linearizable keys of that epoch. It asks again.
-    if (step.of_epoch != 0 && step.of_epoch != ring.epoch && ring.has_used_levels() &&
+    // The node was checked against the linearizable keys and the databases of that epoch. It asks again.
+    if (step.of_epoch != 0 && step.of_epoch != ring.epoch && (ring.has_used_levels() || ring.has_used_swaps()) &&
         ring.member(id) == nullptr)
         return refused(fmt::format("the ring has changed since {} asked to join", node_name(id)), true);
     if (step.kind == StepKind::join) {
@@ -153,6 +153,8 @@ StepVerdict judge_level_step(const RingState& ring, const RingStep& step) {
         return refused(fmt::format("the ring has changed since epoch {}", step.of_epoch), true);
     if (step.kind == StepKind::make_joint) return verdict_of(make_move_joint(ring));
     if (step.kind == StepKind::begin_switch) return verdict_of(begin_level_switch(ring, step.levels));
+    if (step.kind == StepKind::begin_swap) return verdict_of(begin_swap(ring, step.swap));
+    if (ring.next_swap) return verdict_of(end_swap(ring, step.kind == StepKind::finish_switch));
     return verdict_of(step.kind == StepKind::finish_switch ? finish_level_switch(ring, step.now_ms)
                                                            : abort_level_switch(ring));
 }
@@ -178,6 +180,7 @@ StepVerdict judge_by_kind(const RingState& ring, const RingStep& step, const Wis
             return judge_switch(ring);
         case StepKind::make_joint:
         case StepKind::begin_switch:
+        case StepKind::begin_swap:
         case StepKind::finish_switch:
         case StepKind::abort_switch:
             return judge_level_step(ring, step);
@@ -199,7 +202,7 @@ StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMe
     if (verdict.kind != StepVerdict::Kind::possible) return verdict;
     const RingState& next = verdict.next;
     // Members prepare a switch under one epoch, so the next step has to end it.
-    if (ring.level_switch && next.level_switch) return refused(std::string(kLevelSwitchUnderWay), false);
+    if (ring.is_switching() && next.is_switching()) return refused(ring.describe_switch(), false);
     if (next.has_one_group && !next.allows_one_group(next.coordinators))
         return refused("the linearizable keys form one group, so every owner has to hold every key", true);
     return verdict;

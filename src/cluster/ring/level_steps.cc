@@ -58,7 +58,7 @@ Result<LinearizableKeys> without_prefix(LinearizableKeys keys, std::string_view 
 Result<RingState> begin_level_switch(const RingState& ring, const LevelSwitch& wanted) {
     if (ring.members.empty()) return fail(ErrorKind::refused, "there is no ring yet");
     if (ring.move) return fail(ErrorKind::refused, ring.move->describe());
-    if (ring.level_switch) return fail(ErrorKind::refused, std::string(kLevelSwitchUnderWay));
+    if (ring.is_switching()) return fail(ErrorKind::refused, ring.describe_switch());
     RingState next = ring;
     ++next.epoch;
     next.level_switch = wanted;
@@ -97,6 +97,7 @@ bool switch_releases_keys(const RingState& ring) {
 }
 
 bool LevelChange::holds_on(const RingState& ring) const {
+    if (kind == Kind::swap_databases) return first_db == second_db;
     if (kind == Kind::set_factor) return ring.next_factor() == replication_factor;
     if (kind == Kind::set_coordinators)
         return ring.coordinators == coordinators && !ring.regroups_with(coordinators);

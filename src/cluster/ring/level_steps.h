@@ -33,11 +33,12 @@ bool switch_releases_keys(const RingState& ring);
 
 /// One requested change of the ring that needs all members, and whose client waits for the outcome.
 struct LevelChange {
-    enum class Kind : uint8_t { add_prefix, remove_prefix, set_coordinators, set_factor };
+    enum class Kind : uint8_t { add_prefix, remove_prefix, set_coordinators, set_factor, swap_databases };
     Kind kind = Kind::add_prefix;
     std::string prefix = {};
     Coordinators coordinators = Coordinators::automatic;
     uint32_t replication_factor = 0;
+    DbId first_db = 0, second_db = 0;
 
     /// True if the ring already is as the change would make it, or is moving there.
     bool holds_on(const RingState& ring) const;

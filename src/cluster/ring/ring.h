@@ -27,6 +27,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "cluster/ring/linearizable_keys.h"
+#include "cluster/wire/database_numbers.h"
 #include "cluster/wire/node_id.h"
 #include "cluster/wire/shard_set.h"
 
@@ -101,6 +102,14 @@ struct LevelSwitch {
     friend bool operator==(const LevelSwitch&, const LevelSwitch&) = default;
 };
 
+/// One SWAPDB. Its node and epoch tell it from another of the same databases.
+struct DatabaseSwap {
+    DbId first = 0, second = 0;
+    NodeId node = 0;     // that was asked for it
+    uint64_t epoch = 0;  // of its first step
+    friend bool operator==(const DatabaseSwap&, const DatabaseSwap&) = default;
+};
+
 /// For operators of a ring with spares.
 inline constexpr std::string_view kHowToShard =
     "Spares hold no keys and forward all commands, because one node coordinates all slots. TORC.RING "
@@ -124,6 +133,9 @@ struct RingState {
     /// The cluster time at which keys last became leaderless; 0: never. Until then they were deleted without
     /// tombstones.
     int64_t released_ms = 0;
+    DatabaseNumbers databases;
+    /// A swap takes two steps, like a level switch. Commands on keys wait while there is a `next_swap`.
+    std::optional<DatabaseSwap> next_swap, last_swap;
 
     const RingMember* member(NodeId id) const;
     bool changes_factor() const { return move && move->kind == RingMove::Kind::set_factor; }
@@ -141,6 +153,12 @@ struct RingState {
     bool regroups_with(Coordinators setting) const;
     /// True if keys are, were or are becoming linearizable. Older releases can't read such a ring.
     bool has_used_levels() const { return groups_since != 0 || level_switch.has_value(); }
+    /// The same for swaps of databases.
+    bool has_used_swaps() const { return next_swap || last_swap || !databases.is_identity(); }
+    /// True between the two steps of a level switch or a swap. The ring then takes no other step.
+    bool is_switching() const { return level_switch || next_swap; }
+    /// A clause for messages, while is_switching().
+    std::string describe_switch() const;
     friend bool operator==(const RingState&, const RingState&) = default;
 };
 
@@ -175,6 +193,8 @@ Result<RingState> abort_move(const RingState&);
 /// An operator's word: `id` is taken out at once and barred, and a move that it's part of is aborted.
 /// Every member is part of a change of the replication factor.
 Result<RingState> force_remove(const RingState&, NodeId id);
+Result<RingState> begin_swap(const RingState&, const DatabaseSwap& swap);
+Result<RingState> end_swap(const RingState&, bool takes_effect);
 
 /// Preference lists of all shards, computed once. Immutable; shared by all threads.
 class RingTable {

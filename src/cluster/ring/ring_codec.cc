@@ -4,6 +4,8 @@
 //   format 2, for a ring that lets one node coordinate all shards; what comes is the same
 //   format 3, for spares or Coordinators::all, has a u8 Coordinators right after the format
 //   format 4, for a ring that has used linearizable keys, is format 3 with the last two lines
+//   format 5, for a ring that has swapped databases, is format 4 followed by DatabaseNumbers, the next swap and
+//   the last one. A swap is u8 0 for none, or u8 1, u8 first, u8 second, u64 node, u64 epoch
 //   u16 members: { u64 id, u16 vnodes, u8 length, datacenter, u8 length, rack }, by ascending id
 //   tokens: u32 count, { u16 shard, u8 member }, by (shard, owner)
 //   u8 kind of move, 0 for none: { u64 subject, u64 replaced, tokens }; set_factor adds a u8 factor
@@ -21,7 +23,8 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kRingFormat = 1, kFormatOneCoordinator = 2, kFormatExtended = 3, kFormatLevels = 4;
+constexpr uint8_t kRingFormat = 1, kFormatOneCoordinator = 2, kFormatExtended = 3, kFormatLevels = 4,
+                  kFormatSwaps = 5;
 constexpr uint8_t kHasOneGroup = 1, kIsJoint = 2, kHasSwitch = 4;
 static_assert(LinearizableKeys::kMaxPrefixes <= 255 && LinearizableKeys::kMaxPrefixBytes <= 0xffff);
 static_assert(kMaxRingMembers <= 256, "a member's place is one byte");
@@ -67,6 +70,27 @@ void append_levels(std::string& to, const RingState& ring) {
     if (!ring.level_switch) return;
     append_le(to, static_cast<uint8_t>(ring.level_switch->coordinators));
     append_prefixes(to, ring.level_switch->keys);
+}
+
+void append_swaps(std::string& to, const RingState& ring) {
+    WireWriter out;
+    ring.databases.write(out);
+    for (const std::optional<DatabaseSwap>* swap : {&ring.next_swap, &ring.last_swap}) {
+        out.u8(swap->has_value() ? 1 : 0);
+        if (!*swap) continue;
+        out.u8((*swap)->first);
+        out.u8((*swap)->second);
+        out.u64((*swap)->node);
+        out.u64((*swap)->epoch);
+    }
+    to += out.bytes();
+}
+
+bool take_swaps(WireReader& in, RingState& ring) {
+    ring.databases = DatabaseNumbers::read(in);
+    for (std::optional<DatabaseSwap>* swap : {&ring.next_swap, &ring.last_swap})
+        if (in.flag()) *swap = DatabaseSwap{in.u8(), in.u8(), in.u64(), in.u64()};
+    return !ring.members.empty() && !(ring.next_swap && (ring.move || ring.level_switch));
 }
 
 /// The number of things to come, which have at least `size` bytes each.
@@ -146,6 +170,7 @@ bool has_spares(const RingState& ring) {
 
 /// The oldest format that can hold the ring, so that older releases can read it.
 uint8_t format_of(const RingState& ring) {
+    if (ring.has_used_swaps()) return kFormatSwaps;
     if (ring.has_used_levels() || !ring.linearizable.empty()) return kFormatLevels;
     if (ring.coordinators == Coordinators::all || has_spares(ring)) return kFormatExtended;
     return ring.coordinators == Coordinators::one ? kFormatOneCoordinator : kRingFormat;
@@ -197,7 +222,7 @@ bool move_fits(const RingState& ring) {
 
 bool take_ring(WireReader& in, RingState& ring) {
     const auto format = in.u8();
-    if (format < kRingFormat || format > kFormatLevels) return false;
+    if (format < kRingFormat || format > kFormatSwaps) return false;
     if (format == kFormatOneCoordinator) ring.coordinators = Coordinators::one;
     if (format >= kFormatExtended) ring.coordinators = static_cast<Coordinators>(in.u8());
     if (ring.coordinators > Coordinators::all) return false;
@@ -220,7 +245,8 @@ bool take_ring(WireReader& in, RingState& ring) {
         if (id <= (ring.barred.empty() ? 0 : ring.barred.back()) || ring.member(id) != nullptr) return false;
         ring.barred.push_back(id);
     }
-    if (format == kFormatLevels && !take_levels(in, ring)) return false;
+    if (format >= kFormatLevels && !take_levels(in, ring)) return false;
+    if (format >= kFormatSwaps && !take_swaps(in, ring)) return false;
     if (!in.finished() || format != format_of(ring) || !levels_fit(ring)) return false;
     // No ring yet, or one with a name, an epoch and somebody in it.
     const bool none = ring.members.empty();
@@ -257,7 +283,8 @@ std::string encode_ring(const RingState& ring) {
     }
     append_le(bytes, static_cast<uint32_t>(ring.barred.size()));
     for (const NodeId id : ring.barred) append_le(bytes, id);
-    if (format == kFormatLevels) append_levels(bytes, ring);
+    if (format >= kFormatLevels) append_levels(bytes, ring);
+    if (format >= kFormatSwaps) append_swaps(bytes, ring);
     return bytes;
 }
 

@@ -59,6 +59,10 @@ bool RingState::allows_one_group(Coordinators setting) const {
            (!move || each_owner_holds_all(*this, move->tokens, next_factor()));
 }
 
+std::string RingState::describe_switch() const {
+    return std::string(next_swap ? "a SWAPDB is in progress" : kLevelSwitchUnderWay);
+}
+
 bool RingState::regroups_with(Coordinators setting) const {
     return !linearizable.empty() && has_one_group != allows_one_group(setting);
 }

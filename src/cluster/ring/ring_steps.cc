@@ -49,7 +49,7 @@ Result<void> check_newcomer(const RingState& ring, const RingMember& newcomer) {
 
 Result<void> check_movable(const RingState& ring) {
     if (ring.members.empty()) return refuse("there is no ring yet");
-    if (ring.level_switch) return refuse(std::string(kLevelSwitchUnderWay));
+    if (ring.is_switching()) return refuse(ring.describe_switch());
     if (ring.move) return refuse(ring.move->describe() + ": one change at a time");
     return {};
 }
@@ -222,6 +222,7 @@ Result<RingState> force_remove(const RingState& ring, NodeId id) {
     if (const auto ok = check_member(ring, id); !ok) return fail(ok.error());
     RingState next = next_epoch(ring);
     next.level_switch.reset();                   // it needs every member
+    next.next_swap.reset();                      // likewise
     if (next.move) next.move->is_joint = false;  // other nodes may have to catch up now
     if (next.move && (next.changes_factor() || next.move->subject == id || next.move->replaced == id))
         drop_move(next);
@@ -238,6 +239,23 @@ Result<RingState> force_remove(const RingState& ring, NodeId id) {
         drop_member(next, id);
     }
     next.barred.insert(std::ranges::lower_bound(next.barred, id), id);
+    return next;
+}
+
+Result<RingState> begin_swap(const RingState& ring, const DatabaseSwap& swap) {
+    if (const auto ok = check_movable(ring); !ok) return fail(ok.error());
+    RingState next = next_epoch(ring);
+    next.next_swap = swap;
+    return next;
+}
+
+Result<RingState> end_swap(const RingState& ring, bool takes_effect) {
+    if (!ring.next_swap) return refuse("no databases are being swapped");
+    RingState next = next_epoch(ring);
+    next.next_swap.reset();
+    if (!takes_effect) return next;
+    next.databases.exchange(ring.next_swap->first, ring.next_swap->second);
+    next.last_swap = ring.next_swap;
     return next;
 }
 

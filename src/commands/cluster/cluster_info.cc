@@ -106,6 +106,7 @@ void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& 
     out.field("cluster_id", "{:016x}", picture.cluster_id);
     out.field("node_id", node_name(picture.self));
     out.field("ring_epoch", picture.epoch);
+    if (picture.last_swap_epoch != 0) out.field("last_swapdb_epoch", picture.last_swap_epoch);
     out.field("replication_factor", picture.replication_factor);
     out.field("members", count([](const ClusterNode& node) { return node.in_ring; }));
     for (const auto& [name, liveness] : {std::pair{"members_alive", Liveness::alive},

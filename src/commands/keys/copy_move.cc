@@ -1,5 +1,6 @@
 // Values that change their database, and databases that change their number.
 #include "commands/call.h"
+#include "commands/cluster/ring_change.h"
 #include "commands/db_argument.h"
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
@@ -51,9 +52,13 @@ void move(Call& call) {
     call.reply.integer(1);
 }
 
+void swap_on_cluster(Call& call, ClusterView& cluster, DbId first, DbId second) {
+    // The router refuses that only for clients, and a peer may forward anything.
+    if (call.client.in_multi) return call.reply.error("ERR SWAPDB is not allowed in a cluster's transaction");
+    await_ring_change(call, cluster, {.kind = LevelChange::Kind::swap_databases, .first_db = first, .second_db = second});
+}
+
 void swapdb(Call& call) {
-    // The router refuses it only for clients, and a peer may forward anything.
-    if (call.node.cluster() != nullptr) return call.reply.error("ERR SWAPDB is not allowed in cluster mode");
     const auto first = int_argument(call, call.args[1], "ERR invalid first DB index");
     if (!first) return;
     const auto second = int_argument(call, call.args[2], "ERR invalid second DB index");
@@ -61,7 +66,10 @@ void swapdb(Call& call) {
     const auto count = static_cast<int>(call.keys.databases());
     if (*first < 0 || *first >= count || *second < 0 || *second >= count)
         return call.reply.error(errors::kDbIndex);
-    if (*first != *second) call.keys.swap(static_cast<unsigned>(*first), static_cast<unsigned>(*second));
+    if (*first == *second) return call.reply.ok();
+    if (ClusterView* const cluster = call.node.cluster())
+        return swap_on_cluster(call, *cluster, static_cast<DbId>(*first), static_cast<DbId>(*second));
+    call.keys.swap(static_cast<unsigned>(*first), static_cast<unsigned>(*second));
     call.reply.ok();
 }
 
@@ -87,7 +95,7 @@ constexpr CommandSpec kCommands[] = {
              replicate_verbatim),
     on_cluster(on_write({"swapdb", 3, kWrite | kFast | kLocksAll, kWriteFast | kCatDangerous, {}, swapdb},
                         {'g', kNoEvent}, replicate_verbatim),
-               Spread::refused),
+               Spread::ring_step),
 };
 
 }  // namespace copy_move_cc

@@ -6,17 +6,20 @@ namespace torc {
 namespace {
 
 constexpr uint8_t kHasOwnKeys = 1, kHasLinearizableRing = 2;
+constexpr uint8_t kHasSwappedDatabases = 64;
 
 }  // namespace
 
 void write_admission_terms(WireWriter& out, const AdmissionTerms& terms) {
     if (terms == AdmissionTerms{}) return;
     out.u8(static_cast<uint8_t>((terms.has_own_keys ? kHasOwnKeys : 0) |
+                                (terms.databases.is_identity() ? 0 : kHasSwappedDatabases) |
                                 (terms.has_linearizable_ring ? kHasLinearizableRing : 0)));
     out.varint(terms.factor_prefixes.size());
     // No linearizable prefix is longer, so the bytes beyond can't change whether two overlap.
     for (const std::string_view prefix : terms.factor_prefixes)
         out.string(prefix.substr(0, LinearizableKeys::kMaxPrefixBytes));
+    if (!terms.databases.is_identity()) terms.databases.write(out);
 }
 
 AdmissionTerms read_admission_terms(WireReader& in) {
@@ -27,6 +30,7 @@ AdmissionTerms read_admission_terms(WireReader& in) {
     terms.has_linearizable_ring = (flags & kHasLinearizableRing) != 0;
     for (uint64_t left = in.varint(KeyPolicies::kMost); left > 0; --left)
         terms.factor_prefixes.emplace_back(in.string(LinearizableKeys::kMaxPrefixBytes));
+    if ((flags & kHasSwappedDatabases) != 0) terms.databases = DatabaseNumbers::read(in);
     return terms;
 }
 

@@ -23,6 +23,7 @@ struct AdmissionTerms {
     bool has_own_keys = false;  // written outside the cluster that it asks to join
     bool has_linearizable_ring = false;
     std::vector<std::string> factor_prefixes;  // of its key policies that set a replication-factor
+    DatabaseNumbers databases = {};            // of its keys; sent last, with flag 64, unless the identity
     friend bool operator==(const AdmissionTerms&, const AdmissionTerms&) = default;
 };
 

@@ -20,8 +20,12 @@ constexpr int64_t kLongestChangeMs = LevelSwitcher::kLongestWaitMs + 2 * LevelSw
 /// After an abort only an operator can start a switch for this long, because each attempt pauses commands.
 constexpr int64_t kRegroupingPauseMs = 30'000;
 
-constexpr const char* kUndecided =
-    "Too few members are answering. The change may still take effect: check TORC.RING later";
+std::unexpected<Error> undecided(const LevelChange& change) {
+    return fail(
+        ErrorKind::refused,
+        fmt::format("Too few members are answering. The change may still take effect: check {} later",
+                    change.kind == LevelChange::Kind::swap_databases ? "the databases" : "TORC.RING"));
+}
 
 RingStep level_step(RingStep::Kind kind, const RingState& ring) {
     RingStep step;
@@ -31,6 +35,7 @@ RingStep level_step(RingStep::Kind kind, const RingState& ring) {
 }
 
 uint16_t bus_version_for(LevelChange::Kind kind) {
+    if (kind == LevelChange::Kind::swap_databases) return kBusVersionSwaps;
     return kind == LevelChange::Kind::set_factor ? kBusVersionFactorMoves : kBusVersionLinearizable;
 }
 
@@ -45,7 +50,7 @@ std::unexpected<Error> unchanged(std::string_view why) {
 
 }  // namespace
 
-SwitchPreparation::SwitchPreparation(const ClusterCore& cluster, LevelHost& host, const Topology& topology)
+SwitchPreparation::SwitchPreparation(ClusterCore& cluster, LevelHost& host, const Topology& topology)
     : cluster_(cluster),
       host_(host),
       table_(topology.ring),
@@ -54,13 +59,14 @@ SwitchPreparation::SwitchPreparation(const ClusterCore& cluster, LevelHost& host
 
 void SwitchPreparation::advance(StepReports& reports) {
     StepReport& own = reports.own(ring());
-    if (has_factor_for(cluster_.placement.factors(), ring().level_switch->keys))
+    if (ring().level_switch && has_factor_for(cluster_.placement.factors(), ring().level_switch->keys))
         own.failure = kHasFactorPolicy;
     if (cluster_.topology()->handover != HandoverStage::none) own.failure = "is stopping";
     if (!own.failure.empty()) return;
 
     if (own.stage == SwitchStage::begun && cluster_.seen_by_all(topology_version_))
         own.stage = SwitchStage::quiet;
+    if (ring().next_swap) return advance_swap(reports, own);
     if (reports.member_before(ring(), SwitchStage::quiet) != 0) return;
 
     if (switch_releases_keys(ring())) own.groups |= drained_groups(~reports.ready_groups(ring()));
@@ -71,6 +77,11 @@ void SwitchPreparation::advance(StepReports& reports) {
     if (!sync_lsn_ || !host_.is_synced(*sync_lsn_)) return;
     host_.note_prepared(ring().epoch);
     own.stage = SwitchStage::ready;
+}
+
+void SwitchPreparation::advance_swap(const StepReports& reports, StepReport& own) {
+    if (reports.member_before(ring(), SwitchStage::quiet) == 0) own.stage = SwitchStage::ready;
+    cluster_.swaps.draining_epoch = own.stage == SwitchStage::ready ? 0 : ring().epoch;
 }
 
 /// Each shard has to be free of foreign data only once, since later hints are those of keys that don't
@@ -128,12 +139,15 @@ std::optional<RingStep> LevelSwitcher::on_tick(int64_t now_ms, bool may_propose)
 std::optional<RingStep> LevelSwitcher::poll_switch(const Topology& topology, int64_t now_ms) {
     const RingState& ring = topology.ring->state();
     if (preparation_ && preparation_->ring() != ring) preparation_.reset();
-    if (!ring.level_switch || ring.member(cluster_.self) == nullptr) return std::nullopt;
+    if (!ring.is_switching() || ring.member(cluster_.self) == nullptr) return std::nullopt;
     if (!preparation_) {
         preparation_.emplace(cluster_, host_, topology);
         switch_since_ms_ = now_ms;
         all_propose_ms_ = now_ms + kLongestSwitchMs + kProposerGraceMs;
         trouble_.clear();
+        // Its client may have been told that nothing was changed.
+        if (ring.next_swap && ring.next_swap->node == cluster_.self && !is_own_swap(ring.next_swap))
+            reports_.own(ring).failure = "no longer waits for it";
         // It may have lost entries or hints that the others have counted on.
         if (!has_ticked_) reports_.own(ring).failure = "has restarted";
     }
@@ -144,7 +158,8 @@ std::optional<RingStep> LevelSwitcher::poll_switch(const Topology& topology, int
     if (trouble_.empty() && reports_.member_before(ring, SwitchStage::ready) != 0) return std::nullopt;
     if (!trouble_.empty() && !was_troubled) {
         next_regrouping_ms_ = now_ms + kRegroupingPauseMs;
-        log_warning("The change of the linearizable keys has to be aborted: {}", trouble_);
+        log_warning("{} has to be aborted: {}",
+                    ring.next_swap ? "SWAPDB" : "The change of the linearizable keys", trouble_);
     }
     // The member that has failed may be the proposer.
     if (!reports_.failure(ring).empty())
@@ -189,13 +204,13 @@ std::optional<RingStep> LevelSwitcher::poll_change(const Topology& topology, int
     const RingState& ring = topology.ring->state();
     if (ring.member(cluster_.self) == nullptr)
         return end_change(unchanged("this node is not a member of a ring"));
-    if (!ring.level_switch && change->holds_on(ring)) return end_change({});
+    if (is_own_swap(ring.last_swap) || (!ring.level_switch && change->holds_on(ring))) return end_change({});
 
     const Result<LevelSwitch> wanted = change->applied_to(ring);
-    if (ring.level_switch || !may_propose) {
-        attempt_->has_begun |= wanted && ring.level_switch == *wanted;
+    if (ring.is_switching() || !may_propose) {
+        attempt_->has_begun |= is_own_swap(ring.next_swap) || (wanted && ring.level_switch == *wanted);
         if (waited_ms < kLongestChangeMs) return std::nullopt;
-        return end_change(fail(ErrorKind::refused, kUndecided));
+        return end_change(undecided(*change));
     }
     if (!wanted) return end_change(unchanged(wanted.error().message));
     if (attempt_->has_begun)
@@ -203,8 +218,7 @@ std::optional<RingStep> LevelSwitcher::poll_change(const Topology& topology, int
 
     const Obstacle obstacle =
         aborts_move(*change, ring) ? Obstacle{} : obstacle_to(topology, *wanted, change->kind);
-    if (waited_ms >= kLongestWaitMs && attempt_->has_proposed)
-        return end_change(fail(ErrorKind::refused, kUndecided));
+    if (waited_ms >= kLongestWaitMs && attempt_->has_proposed) return end_change(undecided(*change));
     if (!obstacle.text.empty()) {
         if (obstacle.may_pass && waited_ms < kLongestWaitMs) return std::nullopt;
         return end_change(unchanged(obstacle.text));
@@ -224,6 +238,9 @@ std::optional<RingStep> LevelSwitcher::first_step(const RingState& ring, const L
             return end_change(unchanged(next.error().message));
         step.kind = RingStep::Kind::set_replication;
         step.replication_factor = change.replication_factor;
+    } else if (change.kind == LevelChange::Kind::swap_databases) {
+        step.kind = RingStep::Kind::begin_swap;
+        attempt_->swap = step.swap = {change.first_db, change.second_db, cluster_.self, ring.epoch + 1};
     }
     return step;
 }
@@ -243,6 +260,7 @@ LevelSwitcher::Obstacle LevelSwitcher::obstacle_to(const Topology& topology, con
         if (member.id != cluster_.self && link_version_(member.id) < bus_version_for(kind))
             return {fmt::format("node {} has to be upgraded first", node_name(member.id))};
     }
+    if (kind == LevelChange::Kind::swap_databases) return {};  // no copy changes
     const bool is_in_sync = (topology.ring->owned(cluster_.self) & ~cluster_.settled_shards()).none();
     if (!is_in_sync || !topology.everybody_is_up(cluster_.self))
         return {"a member is still catching up", true};
@@ -260,7 +278,7 @@ std::nullopt_t LevelSwitcher::end_change(Result<void> outcome) {
 /// far enough for it.
 void LevelSwitcher::regroup_if_wanted(const Topology& topology, int64_t now_ms) {
     const RingState& ring = topology.ring->state();
-    if (ring.linearizable.empty() || ring.has_one_group || ring.level_switch ||
+    if (ring.linearizable.empty() || ring.has_one_group || ring.is_switching() ||
         now_ms < next_regrouping_ms_ || ring.member(cluster_.self) == nullptr)
         return;
     const bool is_set = ring.coordinators == Coordinators::one && topology.ring->decides_as_one() &&

@@ -2,7 +2,8 @@
 // change proposes the first step. Every member then prepares (SwitchPreparation), and the first member
 // that is up proposes the second step, or the abort if a member fails or the time runs out.
 //
-// A change of the replication factor is requested and checked in the same way, and then goes on as a move.
+// A swap of databases takes the same steps. A change of the replication factor is requested and checked in
+// the same way, and then goes on as a move.
 //
 // Thread rule: the control thread, except for changes(). Times are monotonic.
 #pragma once
@@ -33,21 +34,24 @@ namespace torc {
 ///
 /// Leaderless copies become equal by comparing each shard with all other owners. Linearizable copies are
 /// equal when every owner has acknowledged all that the leader had when the last member became quiet.
+///
+/// For a swap of databases a member is ready when all are quiet, and it holds forwarded commands back.
 class SwitchPreparation {
   public:
     /// Created at the first sight of the switch in `topology`. The references outlive this.
-    SwitchPreparation(const ClusterCore& cluster, LevelHost& host, const Topology& topology);
+    SwitchPreparation(ClusterCore& cluster, LevelHost& host, const Topology& topology);
 
     const RingState& ring() const { return table_->state(); }
     /// Does what can be done now, and notes the result in this node's report.
     void advance(StepReports& reports);
 
   private:
+    void advance_swap(const StepReports& reports, StepReport& own);
     bool has_handed_off();
     ShardSet drained_groups(const ShardSet& candidates);
     bool has_equal_copies(const StepReports& reports, StepReport& own);
 
-    const ClusterCore& cluster_;
+    ClusterCore& cluster_;
     LevelHost& host_;
     const std::shared_ptr<const RingTable> table_;
     const uint64_t topology_version_;
@@ -106,10 +110,14 @@ class LevelSwitcher {
     struct Attempt {
         int64_t since_ms = 0;
         bool has_proposed = false;
-        bool has_begun = false;  // the ring has shown its switch
+        bool has_begun = false;                 // the ring has shown its switch
+        std::optional<DatabaseSwap> swap = {};  // as last proposed
     };
 
     std::optional<RingStep> poll_switch(const Topology& topology, int64_t now_ms);
+    bool is_own_swap(const std::optional<DatabaseSwap>& swap) const {
+        return swap && attempt_ && attempt_->swap == swap;
+    }
     std::string trouble_of_switch(const Topology& topology, int64_t now_ms) const;
     bool is_reachable(const Topology& topology, NodeId member) const;
     std::optional<RingStep> poll_change(const Topology& topology, int64_t now_ms, bool may_propose);

@@ -89,6 +89,10 @@ void RingDriver::on_ring_adopted(const RingState& before) {
     log_levels(before, ring);
     log_factor(before, ring, state_.settings);
     if (before.cluster_id == ring.cluster_id) log_coordination(before, ring);
+    if (before.cluster_id == ring.cluster_id && ring.last_swap && before.last_swap != ring.last_swap) {
+        log_notice("Databases {} and {} have been swapped", ring.last_swap->first, ring.last_swap->second);
+        cluster_.swaps.note_adopted(state_.clock.wall_ms(), ring);
+    }
     if (draining_ && ring.cluster_id != 0 && ring.member(cluster_.self) == nullptr) {
         draining_ = false;
         log_notice("This node is drained: it no longer holds any shard");
@@ -154,7 +158,7 @@ bool RingDriver::move_is_complete(const RingState& ring) const {
 /// the one who comes is gone.
 void RingDriver::tend_move() {
     const RingState& ring = state_.ring();
-    if (ring.cluster_id == 0 || ring.level_switch || state_.keeper.is_busy() || stop_stranded_move(ring))
+    if (ring.cluster_id == 0 || ring.is_switching() || state_.keeper.is_busy() || stop_stranded_move(ring))
         return;
     if (draining_ && !ring.move && ring.member(cluster_.self) != nullptr) {
         const RingStep step = drain_step();
@@ -244,7 +248,8 @@ void RingDriver::make_primary(NodeId id) {
 void RingDriver::request_switch_for_sentinel() {
     if (state_.settings.sentinel_port == 0 || !cluster_.switch_request.is_allowed()) return;
     const RingState& ring = state_.ring();
-    if (ring.member(cluster_.self) == nullptr || ring.move || ring.level_switch || !ring.may_switch()) return;
+    if (ring.member(cluster_.self) == nullptr || ring.move || ring.is_switching() || !ring.may_switch())
+        return;
     const auto can_switch = [&](const RingMember& member) {
         return member.id == cluster_.self ||
                (state_.is_alive(member.id) && state_.links.version(member.id) >= kBusVersionSpares);
@@ -307,7 +312,7 @@ void RingDriver::promote_spare() {
 
 void RingDriver::poll_levels() {
     const int64_t now_ms = state_.now_ms();
-    if (state_.ring().level_switch && state_.keeper.uses_unsynced_ring())
+    if (state_.ring().is_switching() && state_.keeper.uses_unsynced_ring())
         step_reports_.own(state_.ring()).failure = "can't sync the ring to its disk";
     std::optional<RingStep> step = level_switcher_.on_tick(now_ms, !state_.keeper.is_busy());
     const std::shared_ptr<const RingTable> table = cluster_.topology()->ring;
@@ -321,7 +326,7 @@ void RingDriver::poll_levels() {
     }
     factor_preparation_.on_tick(now_ms);
     // The report goes first, so that a failure is known by the time of the abort.
-    if (moves_groups || ring.changes_factor() || ring.level_switch)
+    if (moves_groups || ring.changes_factor() || ring.is_switching())
         state_.links.send(ControlFrame::step_report, step_reports_.take_outgoing(ring, now_ms));
     if (!step) return;
     step->now_ms = state_.clock.wall_ms();

@@ -31,6 +31,21 @@ bool may_be_reached_at(const std::string& shown, const std::string& host) {
     return host == shown || host.find_first_not_of("0123456789.") != std::string::npos;
 }
 
+/// True if the keys of the node with the first terms can become part of the other's cluster.
+bool keys_can_merge(const AdmissionTerms& comer, const AdmissionTerms& cluster) {
+    return !comer.has_own_keys || (!cluster.has_linearizable_ring && comer.databases == cluster.databases);
+}
+
+/// Why swapped databases keep a node out of the ring; empty if they don't.
+std::string obstacle_of_swaps(const AdmissionTerms& terms, uint16_t bus_version, const RingState& ring) {
+    if (ring.has_used_swaps() && bus_version < kBusVersionSwaps)
+        return "it runs a release that doesn't support SWAPDB";
+    if (!terms.has_own_keys || terms.databases == ring.databases) return {};
+    return "SWAPDB has numbered the cluster's databases differently from those of its own keys. Start it "
+           "with an "
+           "empty directory, and import the keys";
+}
+
 }  // namespace
 
 void RingJoiner::on_tick() {
@@ -53,9 +68,9 @@ void RingJoiner::found_if_alone() {
 }
 
 Result<void> RingJoiner::found_cluster() {
-    const auto founded =
-        state_.keeper.agreement().found(state_.settings.self, state_.settings.replication_factor,
-                                        state_.settings.coordinators, state_.settings.is_linearizable);
+    const auto founded = state_.keeper.agreement().found(
+        state_.settings.self, state_.settings.replication_factor, state_.settings.coordinators,
+        state_.settings.is_linearizable, state_.keeper.numbering());
     if (!founded) {
         log_warning("The ring can't be created: {}", founded.error().message);
         return fail(founded.error());
@@ -175,8 +190,8 @@ void RingJoiner::on_meet_request(NodeId from, uint64_t their_cluster, uint64_t t
     }
     const AdmissionTerms ours = terms_for(from);
     const bool alone = ring.members.size() == 1 && !ring.move;
-    const bool we_can_go = alone && !(ours.has_own_keys && theirs.has_linearizable_ring);
-    const bool they_can_come = their_members <= 1 && !(theirs.has_own_keys && ours.has_linearizable_ring);
+    const bool we_can_go = alone && keys_can_merge(ours, theirs);
+    const bool they_can_come = their_members <= 1 && keys_can_merge(theirs, ours);
     // When two lone nodes meet, one gives its ring up, even if both were told to meet at once. A ring with
     // linearizable keys stays if it can; a peer of an older release goes by the ids alone.
     const bool goes_by_id = ours.has_linearizable_ring == theirs.has_linearizable_ring ||
@@ -190,8 +205,10 @@ void RingJoiner::on_meet_request(NodeId from, uint64_t their_cluster, uint64_t t
         state_.keeper.note_once("two clusters of several nodes never merge: node " + node_name(from) +
                                 " was refused");
     } else {
-        state_.keeper.note_once("a node that holds keys can't join a cluster with linearizable keys: node " +
-                                node_name(from) + " was refused");
+        state_.keeper.note_once(
+            "a node that holds keys can't join a cluster with linearizable keys or differently swapped "
+            "databases: node " +
+            node_name(from) + " was refused");
     }
 }
 
@@ -208,7 +225,7 @@ void RingJoiner::leave_ring_for(NodeId peer, uint64_t their_cluster) {
 void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
     const RingState& ring = state_.ring();
     const NodeId joiner = step.member.id;
-    if (ring.cluster_id == 0 || ring.member(joiner) != nullptr || ring.move || ring.level_switch ||
+    if (ring.cluster_id == 0 || ring.member(joiner) != nullptr || ring.move || ring.is_switching() ||
         state_.keeper.is_busy())
         return;
     // Forgotten, and not yet heard of again: nobody would listen to it.
@@ -217,6 +234,7 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
     std::string obstacle = is_old && ring.has_used_levels()
                                ? "it runs a release that doesn't support linearizable keys"
                                : obstacle_to_joining(terms, ring.linearizable);
+    if (obstacle.empty()) obstacle = obstacle_of_swaps(terms, state_.links.version(joiner), ring);
     if (obstacle.empty()) obstacle = obstacle_to_moving(cluster_, state_.now_ms());
     const NodeId predecessor = predecessor_of(state_.membership.find(joiner)->facts, state_, cluster_);
     // A member that the operator has named comes first.
@@ -259,6 +277,7 @@ AdmissionTerms RingJoiner::terms_for(NodeId peer) const {
     // The keys that an aborted join has left behind are copies of the cluster's.
     terms.has_own_keys =
         (state_.ring().cluster_id != 0 || !was_member) && std::ranges::any_of(cluster_.cells, has_keys);
+    terms.databases = state_.keeper.numbering();
     terms.has_linearizable_ring = !state_.ring().linearizable.empty();
     for (const auto& [prefix, factor] : cluster_.placement.factors()) terms.factor_prefixes.push_back(prefix);
     return terms;

@@ -1,6 +1,7 @@
 #include "control/ring/ring_keeper.h"
 
 #include "base/io/log.h"
+#include "cluster/paxos/numbering_file.h"
 
 namespace torc {
 namespace {
@@ -12,14 +13,16 @@ constexpr int64_t kRingSyncTimeoutMs = 1000;
 bool may_be_used_unsynced(const RingState& next, const RingState& present) {
     return next.epoch > present.epoch && next.barred == present.barred &&
            next.linearizable == present.linearizable && next.groups_since == present.groups_since &&
-           next.released_ms == present.released_ms;
+           next.released_ms == present.released_ms && next.databases == present.databases;
 }
 
 }  // namespace
 
 RingKeeper::RingKeeper(Disk& disk, const std::string& directory, const Clock& clock, NodeId self,
                        uint64_t seed, std::function<void()> on_adopted)
-    : clock_(clock),
+    : disk_(disk),
+      directory_(directory),
+      clock_(clock),
       on_adopted_(std::move(on_adopted)),
       storage_(disk, directory),
       agreement_(self, storage_, {}, seed) {}
@@ -28,7 +31,12 @@ Result<void> RingKeeper::open() {
     auto opened = agreement_.open();
     ring_ = agreement_.ring();
     synced_epoch_ = ring_.epoch;
-    return opened;
+    numbering_ = ring_.databases;
+    if (!opened || ring_.cluster_id != 0) return opened;
+    const auto restored = load_numbering(disk_, directory_);
+    if (!restored) return fail(restored.error());
+    numbering_ = *restored;
+    return {};
 }
 
 void RingKeeper::poll() {
@@ -51,6 +59,7 @@ void RingKeeper::poll() {
     }
     if (!std::exchange(has_next_ring_, false)) return;
     ring_ = agreement_.ring();
+    if (ring_.cluster_id != 0) numbering_ = ring_.databases;
     on_adopted_();
 }
 

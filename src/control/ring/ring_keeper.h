@@ -29,6 +29,8 @@ class RingKeeper {
 
     Result<void> open();
     const RingState& ring() const { return ring_; }
+    /// The numbers of this node's keys: those of its latest ring, or of the backup that it was started on.
+    const DatabaseNumbers& numbering() const { return numbering_; }
     /// Changes of the agreement take effect at the next poll().
     RingAgreement& agreement() { return agreement_; }
     void poll();
@@ -71,10 +73,13 @@ class RingKeeper {
 
     int64_t now_ms() const { return clock_.monotonic_ns() / 1'000'000; }
 
+    Disk& disk_;
+    const std::string directory_;
     const Clock& clock_;
     const std::function<void()> on_adopted_;
     Storage storage_;
     RingAgreement agreement_;
+    DatabaseNumbers numbering_;
     RingState ring_;
     uint64_t synced_epoch_ = 0;
     std::optional<int64_t> unsynced_since_ms_;  // monotonic

@@ -445,7 +445,7 @@ bool CellKeyspace::expire(std::string_view key) {
     write_delete(out_, bytes, stamp(bytes), true);
     replace(at, out_);
     KeyspaceCounters::add(run_.counters.expired);
-    const DatabaseKey watched = shown(key);
+    const DatabaseKey watched = watched_as(key);
     if (run_.watches.any(at.shard())) run_.watches.touch_expired(at.shard(), watched.db, watched.key);
     return true;
 }
@@ -596,7 +596,7 @@ std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional
 }
 
 void CellKeyspace::swap(unsigned, unsigned) {
-    TORC_CHECK(!"the router refuses SWAPDB on a cluster");
+    TORC_CHECK(!"a cluster swaps databases in its ring");
 }
 
 // ---- On a ring with linearizable keys: a command stays with the keys of its own level, and the

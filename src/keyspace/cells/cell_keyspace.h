@@ -69,7 +69,10 @@ class CellKeyspace final : public StoreKeyspace {
     /// 1 until all members can serve numbered databases.
     unsigned databases() const override;
     /// Any DbId is served, since another node may be configured with more databases.
-    Keyspace& in_db(unsigned db) override { return database(static_cast<DbId>(db)); }
+    Keyspace& in_db(unsigned db) override { return database(stored_db(db)); }
+    DbId stored_db(unsigned db) const { return run_.databases.stored(static_cast<DbId>(db)); }
+    DbId shown_db(DbId stored) const { return run_.databases.shown(stored); }
+    /// From here on, a database's number is the one in cell names.
     ClusterDatabase& database(DbId db) { return db == 0 ? first_ : other_database(db); }
 
     /// Walks show keys, not cell names.

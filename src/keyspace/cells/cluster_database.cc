@@ -124,6 +124,10 @@ void ClusterDatabase::copy(std::string_view from, Keyspace& target, std::string_
     cells_.copy(CellName(db_, from).view(), target, to);
 }
 
+unsigned ClusterDatabase::db() const {
+    return cells_.shown_db(db_);
+}
+
 unsigned ClusterDatabase::databases() const {
     return cells_.databases();
 }

@@ -53,7 +53,7 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     void rename(std::string_view from, std::string_view to) override;
     void copy(std::string_view from, Keyspace& target, std::string_view to) override;
 
-    unsigned db() const override { return db_; }
+    unsigned db() const override;
     unsigned databases() const override;
     Keyspace& in_db(unsigned db) override;
     uint64_t size() const override;
@@ -70,7 +70,7 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
 
   private:
     CellKeyspace& cells_;
-    const DbId db_;
+    const DbId db_;  // as in cell names
 };
 
 }  // namespace torc

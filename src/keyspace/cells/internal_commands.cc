@@ -143,7 +143,7 @@ void flush_shard(Call& call) {
     const std::string_view word = call.args[1];
     std::from_chars(word.data(), word.data() + word.size(), shard);
     if (shard >= kShards) return call.reply.error("ERR no such shard");
-    const auto db = static_cast<DbId>(call.client.db.load(std::memory_order_relaxed));
+    const DbId db = cells_of(call).stored_db(call.client.db.load(std::memory_order_relaxed));
     cells_of(call).flush_shard(static_cast<ShardId>(shard),
                                word.ends_with(kAllDatabases) ? std::nullopt : std::optional(db));
 }

@@ -32,6 +32,7 @@
 #include "keyspace/cluster_state/lost_records.h"
 #include "keyspace/cluster_state/pinned_copies.h"
 #include "keyspace/cluster_state/script_kills.h"
+#include "keyspace/cluster_state/swap_state.h"
 #include "keyspace/cluster_state/tracking_peers.h"
 #include "keyspace/cluster_state/write_sources.h"
 #include "keyspace/switch_request.h"
@@ -172,6 +173,7 @@ class ClusterCore {
     std::atomic<bool> databases_enabled{false};
     /// Every node understands a SCAN cursor with a position (cluster/wire/scan_cursor.h).
     std::atomic<bool> scans_within_slots{false};
+    SwapState swaps;
     /// Of a cell of so many bytes replicas are sent what a write has changed in it. Set before the node serves.
     size_t least_patched = 2048;
     /// A collection of this weight goes into pages (repl/paged/paged_cell.h).

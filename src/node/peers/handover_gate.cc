@@ -49,8 +49,14 @@ void HandoverGate::advance() {
 
 bool HandoverGate::has_finished() const {
     if (ops_.any_delays_handover(next_since_ns_)) return false;
+    if (plans_.ring().state().next_swap && split_command_mark_.use_count() > 1) return false;
     return plans_.topology().handover != HandoverStage::closing ||
            (!ops_.any_delays_handover(INT64_MAX) && std::ranges::none_of(clients_, is_owed_a_reply));
+}
+
+bool HandoverGate::must_wait_for_swap(const ClientCore& client) const {
+    const RingState& ring = plans_.ring().state();
+    return ring.next_swap && (client.feeder == nullptr || cluster_.swaps.draining_epoch.load() != ring.epoch);
 }
 
 bool HandoverGate::holds_during_step_down(ClientCore& client, bool write, bool uses_data) {

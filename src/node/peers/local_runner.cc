@@ -130,7 +130,7 @@ void LocalRunner::restore(const std::string& key) {
     BusExecutor::Settings settings;
     settings.trace.flags = kTraced;  // no client has sent it
     settings.read_level = static_cast<uint8_t>(Consistency::one);
-    const DatabaseKey shown = split_cell_name(key);
+    const DatabaseKey shown = local_.run().databases.key_of(key);
     settings.db = shown.db;
     run(nullptr, {"exists", shown.key}, settings,
         [this, name = key](std::string_view) { std::erase(keys_in_repair_, name); });

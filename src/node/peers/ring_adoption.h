@@ -10,7 +10,8 @@ namespace torc {
 struct WorkerCore;
 
 /// Commands that are blocked on a shard which this node has lost are routed again, because no more writes
-/// would come here to wake them.
+/// would come here to wake them. After a swap, the commands that are blocked in its databases run again,
+/// watches there fail, and clients' caches are invalidated.
 void adopt_ring(WorkerCore& worker, const RingTable& before, const RingTable& after);
 
 }  // namespace torc

@@ -42,7 +42,8 @@ class CommandRules {
     template <class Visit>
     void for_each_cell_name(const RouteInput& in, Visit visit) const {
         for (const DbId db : databases_of(worker_, *in.client.state, in.spec(), in.args))
-            for_each_key(in, [&](std::string_view key) { visit(CellName(db, key).view()); });
+            for_each_key(in,
+                         [&](std::string_view key) { visit(worker_.run.databases.name_of(db, key).view()); });
     }
     template <class Visit>
     void for_each_key(const RouteInput& in, Visit visit) const {

@@ -111,6 +111,8 @@ std::shared_ptr<Gather> Forwarder::begin_gather(ClientCore& client, GatherKind k
     auto gather = std::make_shared<Gather>(kind, client.reply.protocol() == 3, reserve_reply(client));
     gather->seed(rng_.next());
     gather->bound(client.bounds.reply_bytes);
+    // WAIT uses no database, and may never end.
+    if (kind != GatherKind::least) gather->keep_until_done(peers_.handover.split_command_mark());
     return gather;
 }
 

@@ -29,6 +29,7 @@ class Gather : public std::enable_shared_from_this<Gather> {
     void bound(size_t most_bytes) { room_bytes_ = most_bytes; }
     /// Its parts write: `-NOREPLICAS` is the whole's error only where none of them may have been applied.
     void note_writes() { writes_ = true; }
+    void keep_until_done(std::shared_ptr<void> mark) { mark_ = std::move(mark); }
     /// When the last is in, the ticket gets the whole. An error of any part is the whole's, except as
     /// walk_replies.h says.
     void part(size_t number, std::string_view reply);
@@ -54,6 +55,7 @@ class Gather : public std::enable_shared_from_this<Gather> {
     const bool resp3_;
     const ReplyTicket ticket_;
     std::vector<Part> parts_;
+    std::shared_ptr<void> mark_;
     size_t missing_ = 0;
     size_t room_bytes_ = SIZE_MAX;
     bool writes_ = false;

@@ -46,8 +46,11 @@ int64_t count_of_scan(Args args) {
 
 Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
     const Spread spread = in.spec().spread;
-    if (spread == Spread::refused)
-        return in.refuse(fmt::format("ERR {} is not allowed in cluster mode", upper_case(in.spec().name)));
+    if (spread == Spread::ring_step) {
+        if (!in.is_from_client())
+            return in.refuse(fmt::format("ERR {} can't be forwarded", upper_case(in.spec().name)));
+        return in.client.replies->empty() ? Routed::here : in.wait_for_replies();
+    }
     if (!in.is_from_client() || spread == Spread::this_node) return Routed::here;
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
     if (walks_own_share(peers_, in)) return Routed::here;
@@ -101,7 +104,7 @@ Routed KeylessRouter::scan_from(const RouteInput& in, ShardId shard, NodeId node
 /// stands for each shard that it lacks.
 unsigned KeylessRouter::end_of_scan(const RouteInput& in, ShardId first) const {
     const ShardSet& owned = peers_.plans.ring().owned(peers_.cluster.self);
-    const DbId db = selected_db(*in.client.state);
+    const DbId db = peers_.local.run().databases.stored(selected_db(*in.client.state));
     const auto keys_in = [&](unsigned shard) {
         return static_cast<double>(peers_.cluster.cells[shard].by_db.keys(db));
     };

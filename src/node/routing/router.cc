@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
 #include "commands/db_argument.h"
+#include "keyspace/cells/internal_commands.h"
 #include "keyspace/key_refused.h"
 #include "node/leaderless/quorum/join_op.h"
 #include "node/local/clients/key_waits.h"
@@ -47,6 +48,8 @@ Router::Router(const Parts& parts)
 
 Routed Router::route(const RouteInput& in) {
     const CommandSpec& spec = in.spec();
+    if (__builtin_expect(peers_.plans.ring().state().next_swap.has_value(), 0))
+        if (const Routed admitted = admit_during_swap(in); admitted != Routed::here) return admitted;
     const bool has_levels = peers_.plans.ring().has_levels() || in.client.cluster.linearizable != nullptr;
     if (__builtin_expect(has_levels, 0))
         if (const auto routed = levels_->route_unadmitted(in)) return *routed;
@@ -132,6 +135,20 @@ inline Routed Router::admit_from_client(const RouteInput& in) {
         return in.refuse(
             "LOADING this node has just started and is looking for the other nodes of its cluster");
     return Routed::here;
+}
+
+/// Commands of all databases wait, because a script or transaction may select any.
+Routed Router::admit_during_swap(const RouteInput& in) {
+    constexpr int64_t kMaxWaitMs = 12'000;  // the swap is aborted before
+    // The node's other commands go by cell names.
+    const bool uses_database =
+        (in.spec().flags & kInternal) != 0 ? &in.spec() == &kFlushShardCommand : uses_data(in.spec());
+    const auto is_over = [this, &client = in.client] { return !peers_.handover.must_wait_for_swap(client); };
+    if (!uses_database || is_over()) return Routed::here;
+    return peers_.paused.pause(in.client, PauseReason::ring, is_over,
+                               peers_.wait_within_deadline_ms(in.client, kMaxWaitMs))
+               ? Routed::wait
+               : in.refuse("TRYAGAIN a SWAPDB is still in progress; the command was not applied");
 }
 
 /// Scripts and walks may touch any key. Returns Routed::here if the command may be routed now.

@@ -64,6 +64,7 @@ class Router {
     Routed admit(const RouteInput& in);
     Routed admit_from_client(const RouteInput& in);
     Routed admit_to_pipeline(const RouteInput& in);
+    Routed admit_during_swap(const RouteInput& in);
     Routed admit_unnamed_keys(const RouteInput& in);
     Routed route_by_keys(const RouteInput& in);
 

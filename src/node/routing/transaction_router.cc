@@ -44,7 +44,7 @@ bool TransactionRouter::refuses_queue(const RouteInput& in) const {
     if (!in.is_from_client() && refuses_forwarding(in)) return true;
     for (const QueuedCommand& queued : in.client.state->queue) {
         const bool is_for_one_node = spans_keyspace(*queued.spec) && !walks_keys(*queued.spec);
-        if (queued.spec->spread == Spread::refused ||
+        if (queued.spec->spread == Spread::ring_step ||
             (is_for_one_node && in.is_from_client() && !peers_.plans.is_alone())) {
             in.error = fmt::format("ERR {} is not allowed in a cluster's transaction",
                                    upper_case(queued.spec->name));

@@ -92,7 +92,7 @@ void DeletionFinder::take_of_cluster(const RecordView& record, Lsn frame) {
     const auto owners = ring->owners(shard);
     const auto counted = std::ranges::find_if(
         owners, [&](NodeId owner) { return owner == chain_->node || has_log_at(owner, ms); });
-    const DatabaseKey name = split_cell_name(record.key);
+    const DatabaseKey name = ring->state().databases.key_of(record.key);
     bursts_.add(frame, name.db, name.key, *counted == chain_->node);
 }
 

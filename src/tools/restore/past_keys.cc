@@ -54,6 +54,7 @@ Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scra
                                 uint64_t memory_bytes, const Progress& progress) {
     PastKeys keys;
     keys.ring_ = plan.ring;
+    if (plan.ring) keys.databases_ = plan.ring->state().databases;
     keys.terms_ = terms;
     keys.logs_.reserve(plan.nodes.size());
     ShardBytes bytes{};
@@ -177,7 +178,7 @@ Result<void> PastKeys::walk_node(size_t index, const KeyFilter& filter, const Vi
         if (record.db == 0 && is_reported(index, shard_of(record.slot))) return {};
         const DatabaseKey name =
             record.type == ValueType::cell
-                ? split_cell_name(record.key)
+                ? databases_.key_of(record.key)
                 : DatabaseKey{static_cast<DbId>(node.logical_db(static_cast<DbId>(record.db))), record.key};
         if (!filter.takes(name.db, name.key)) return {};
         if (!ring_ && take_plain_string(record, terms_, plain)) return visit(name.db, name.key, plain);
@@ -205,7 +206,7 @@ Result<void> PastKeys::walk(const KeyFilter& filter, const Visit& visit, const P
 
 PastValue PastKeys::find(unsigned db, std::string_view key) {
     const SlotId slot = key_slot(key);
-    const CellName cell(static_cast<DbId>(db), key);
+    const CellName cell = databases_.name_of(static_cast<DbId>(db), key);
     const bool is_linearizable = ring_ && is_linearizable_cell(*ring_, cell.view());
     std::vector<KeyCopy> copies;
     TORC_CHECK(open_part_ != kNone && parts_[open_part_].contains(shard_of(slot)));

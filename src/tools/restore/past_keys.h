@@ -87,6 +87,7 @@ class PastKeys {
     std::vector<size_t> linearizable_from_;         // a node for each shard; kNone if no replica is usable
     std::vector<Reported> reported_;                // by node
     std::set<std::string> losses_;
+    DatabaseNumbers databases_;  // of the ring
     ValueTerms terms_;
     Lsn last_change_ = 0;
 };

@@ -3,6 +3,7 @@
 
 usage: cluster_databases_test.py SERVER TOOL [TEST ...]
 """
+import glob
 import os
 import random
 import shutil
@@ -14,6 +15,7 @@ from harness.cases import EndingTestCase
 from harness.client import ErrorReply, scan
 from harness.cluster import PATIENT, Cluster
 from harness.node import Node, Workplace
+from harness.restore_model import moment
 from harness.wait import wait_for
 
 SERVER = TOOL = None
@@ -98,6 +100,8 @@ class DatabaseTest(EndingTestCase):
             commands = [command for _ in range(4) for command in draw_commands(dice)]
             if step % 100 == 50:
                 commands.append(("FLUSHDB",))
+            if step % 100 == 25:
+                commands.insert(0, ("SWAPDB", *dice.sample(DATABASES, 2)))
             ours, theirs = ([normal(*each) for each in zip(commands, client.pipeline(commands))]
                             for client in dice.choice(pairs))
             self.assertEqual(ours, theirs, [command[:5] for command in commands])
@@ -216,7 +220,7 @@ class Data(DatabaseTest):
         wait_for("the stream", lambda: client.call("EXISTS", "last"))
         self.assertEqual(contents(cluster.nodes[1]), contents(redis))
 
-    def test_a_swapdb_on_redis_fills_the_cluster_again(self):
+    def test_a_swapdb_on_redis_reaches_the_cluster(self):
         redis, cluster = self.start_redis(), self.form(3)
         fill(redis)
         cluster.nodes[0].call("REPLICAOF", "127.0.0.1", redis.port)
@@ -227,7 +231,41 @@ class Data(DatabaseTest):
         self.client_of(redis, 1).call("SET", "last", 1)
         wait_for("the stream", lambda: client.call("EXISTS", "last"))
         self.assertEqual(contents(cluster.nodes[1]), contents(redis))
-        self.assertIn("SWAPDB", cluster.nodes[0].log_end(100))
+        self.assertIn("last_swapdb_epoch", cluster.nodes[0].info("cluster"))
+
+    def test_replicas_exports_and_backups_follow_swaps(self):
+        def torc(*words):
+            subprocess.run([TOOL, *map(str, words)], check=True, capture_output=True)
+
+        nodes = self.form(2, "--cluster-coordinators", "one", "--log-retention", "1h").nodes
+        address, replica = f"127.0.0.1:{nodes[0].port}", self.start_redis("replica")
+        fill(nodes[0])
+        torc("backup", "--from", address, f"{self.root}/backup")
+        nodes[1].call("SWAPDB", 0, 1)
+        at, earlier = moment(), contents(nodes[0])
+        self.assertIn((0, b"only:1"), earlier)
+        replica.call("REPLICAOF", "127.0.0.1", nodes[1].port)
+        wait_for("the snapshot", lambda: replica.info("replication")["master_link_status"] == "up")
+        self.client_of(nodes[0], 0).pipeline([("INCR", 3), ("SWAPDB", 0, 15), ("SET", "last", 1)])
+        expected = contents(nodes[0])
+        wait_for("the stream", lambda: replica.call("EXISTS", "last"))
+        self.assertEqual(contents(replica), expected)
+
+        os.makedirs(f"{self.root}/redis")
+        torc("export", "--from", address, f"{self.root}/redis/dump.rdb")
+        redis = self.start_redis()
+        self.assertEqual(contents(redis), expected)
+        redis.call("FLUSHALL")
+        torc("backup", "--from", address, f"{self.root}/backup")
+        torc("restore", f"{self.root}/backup", "--to", f"127.0.0.1:{redis.port}", "--at", at)
+        self.assertEqual(contents(redis), earlier)
+
+        for number, node in enumerate(nodes, 1):
+            node.call("SAVE")
+            shutil.copytree(glob.glob(f"{node.directory}/backups/*")[0], f"{self.root}/copy{number}")
+        copy = Cluster(SERVER, self.root, PATIENT, "copy")
+        self.addCleanup(copy.stop)
+        self.assertEqual(contents(copy.form(2).nodes[1]), expected)
 
     def test_a_live_import_sees_a_key_that_another_node_stores(self):
         redis, nodes = self.start_redis(), self.form(2, "--replication-factor", "1").nodes

@@ -300,7 +300,6 @@ TEST_F(CellKeys, FlushingAShardTakesItsColdKeysToo) {
     EXPECT_EQ(client("DBSIZE"), ":0\r\n");
     EXPECT_EQ(recount(*node->core().store).tombstones, 150);
     expect_recount(*node->core().store, core());
-    EXPECT_EQ(client("SWAPDB 0 1").substr(0, 1), "-");
 }
 
 /// Of large collections EXEC writes one cell at its end; nobody may see that by what its commands say.

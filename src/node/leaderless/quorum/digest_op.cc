@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "cluster/wire/cell_name.h"
 #include "node/local/clients/client_core.h"
 #include "node/peers/peer_layer.h"
 
@@ -119,7 +118,7 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
         LocalRunner::Task again;
         again.commands = std::move(read_.command);
         again.settings.resp3 = read_.resp3;
-        again.settings.db = split_cell_name(read_.keys.front()).db;
+        again.settings.db = peers_.local.run().databases.key_of(read_.keys.front()).db;
         again.settings.must_join = true;
         again.settings.trace.flags = kTraced;  // its first run was counted
         again.settings.read_level = static_cast<uint8_t>(read_.level);

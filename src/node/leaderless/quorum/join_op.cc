@@ -417,6 +417,10 @@ bool JoinOp::on_peer_lost(NodeId peer) {
     return on_read_reply(peer, {number, BusStatus::refused, 0, {}});
 }
 
+bool JoinOp::delays_handover(int64_t /*since_ns*/) const {
+    return peers_.plans.ring().state().next_swap.has_value();
+}
+
 bool JoinOp::on_deadline() {
     // What others answered must be here before a read may count them.
     return finish(met() && phase_ == Phase::repairing);

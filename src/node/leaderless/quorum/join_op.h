@@ -52,6 +52,8 @@ class JoinOp final : public BusOp {
     bool on_peer_lost(NodeId peer) override;
     bool on_tick(int64_t now_ms) override;
     bool on_deadline() override;
+    /// After a swap of databases, the command would use other cells than those that were read.
+    bool delays_handover(int64_t since_ns) const override;
 
   private:
     enum class Phase : uint8_t { collecting, reading, merging, repairing, over };

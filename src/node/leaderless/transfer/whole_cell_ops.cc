@@ -51,7 +51,8 @@ bool takes_cells(const LocalReplica& local, size_t bytes) {
 
 /// Wakes the commands that are blocked on the key, which may have got elements.
 void wake_waiters(const LocalReplica& local, const std::string& key) {
-    if (local.run().has_waiting()) local.run().ready.emplace_back(0, key);
+    const DatabaseKey awaited = local.run().databases.key_of(key);
+    if (local.run().has_waiting()) local.run().ready.emplace_back(awaited.db, awaited.key);
     local.wake_blocked();
 }
 

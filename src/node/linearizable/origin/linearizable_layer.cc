@@ -23,7 +23,7 @@ class HandoverDelay final : public BusOp {
     bool delays_handover(int64_t since_ns) const override {
         if (plans_.topology().handover == HandoverStage::closing)
             return streams_.has_work_from_before(INT64_MAX);
-        return plans_.ring().state().level_switch && streams_.has_work_from_before(since_ns);
+        return plans_.ring().state().is_switching() && streams_.has_work_from_before(since_ns);
     }
 
   private:

@@ -25,7 +25,7 @@ enum class PauseReason : uint8_t {
     catch_up,     // a script's shards are being compared with other replicas
     replica,      // a walk needs a replica of each shard that is in sync
     leader,       // the keys' group has no leader, or a congested one
-    ring,         // the keys are changing their level or group
+    ring,         // the keys are changing their level, group or database
     disk,         // a replica with a better disk is about to take over
     flush,        // this thread is in the middle of a large flush
     waiter,       // a key is reserved for a blocked client that has been called

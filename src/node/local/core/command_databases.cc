@@ -42,7 +42,8 @@ void use_cell_names(WorkerCore& worker, const ClientState& client, const Command
     if ((spec.flags & kInternal) != 0) return;
     RunningCommand& run = worker.run;
     run.cell_names.clear();
-    const auto named = [&run](DbId db, const KeyRef& key) {
+    const auto named = [&run](DbId shown_db, const KeyRef& key) {
+        const DbId db = run.databases.stored(shown_db);
         if (is_own_cell_name(db, key.bytes)) return key;
         return make_key_ref(run.cell_names.emplace_back(db, key.bytes).view(), key.slot,
                             run.store.hash_seed());

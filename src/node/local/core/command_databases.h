@@ -19,6 +19,11 @@ inline DbId selected_db(const ClientState& client) {
     return static_cast<DbId>(client.db.load(std::memory_order_relaxed));
 }
 
+/// True if the client's key is its own cell name, in a database 0 that isn't swapped.
+inline bool is_stored_as_given(const WorkerCore& worker, const ClientState& client, std::string_view key) {
+    return is_own_cell_name(selected_db(client) | worker.run.databases.stored(0), key);
+}
+
 /// The store's database that has the client's keys. A cluster node keeps all cells in database 0.
 inline DbId stored_db(const WorkerCore& worker, const ClientState& client) {
     return worker.run.cells != nullptr ? 0 : worker.run.store.physical_db(selected_db(client));

@@ -217,7 +217,7 @@ bool aim_expiry(WorkerCore& worker, const ClientState& client) {
         if (__builtin_expect(!worker.locks.try_take_one(command.key.shard()), 0)) return false;
         run.known.push_back(command.key);
         if (run.cells != nullptr &&
-            __builtin_expect(!is_own_cell_name(selected_db(*client.state), command.key.bytes), 0))
+            __builtin_expect(!is_stored_as_given(worker, *client.state, command.key.bytes), 0))
             use_cell_names(worker, *client.state, *command.spec, args);
         return true;
     }
@@ -286,7 +286,7 @@ template <bool kShort>
                                                    const Prepared& command, Args args, size_t mark) {
     RunningCommand& run = worker.run;
     const bool is_own_name =
-        kShort || (command.one_key && is_own_cell_name(selected_db(*client.state), command.key.bytes));
+        kShort || (command.one_key && is_stored_as_given(worker, *client.state, command.key.bytes));
     client.reply_begin = mark;
     try {
         run_row<kShort>(worker, client, *command.spec, args, room_of_reply(client), is_own_name);

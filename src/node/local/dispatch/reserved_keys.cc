@@ -61,7 +61,7 @@ bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const Comma
     if ((spec.flags & kInternal) != 0 || (own != nullptr && (spec.flags & kWrite) == 0)) return false;
     return std::ranges::any_of(worker.run.known, [&](const KeyRef& name) {
         if (!waits.has_reservations(name.shard())) return false;
-        const DatabaseKey key = split_cell_name(name.bytes);
+        const DatabaseKey key = worker.run.databases.key_of(name.bytes);
         const bool takes = holds_for_any(client, spec, may_take_elements);
         return pause_behind(worker, client, waits.holder_of(key.db, key.key, own, clock.monotonic_ns()),
                             takes ? nullptr : &waits.budget_of(name.shard()));

@@ -45,7 +45,7 @@ bool note_keys(WorkerCore& worker, const ClientState& client, const CommandSpec&
     if (!find_keys(spec, args, keys)) return true;  // the command reports the error, and changes nothing
     for (const DbId db : databases_of(worker, client, spec, args)) {
         for (const KeyPosition& key : keys) {
-            const CellName name(db, args[static_cast<size_t>(key.index)]);
+            const CellName name = worker.run.databases.name_of(db, args[static_cast<size_t>(key.index)]);
             if (!worker.run.cells->undo.note(name.view(), worker.now_ms)) return false;
         }
     }
@@ -64,7 +64,7 @@ void watch_again(NodeCore& node, const std::shared_ptr<WatchState>& watch) {
     watch->dirty.store(false);
     for (const WatchState::Key& key : watch->keys) {
         const ShardId shard = make_key_ref(key.name, node.store->hash_seed()).shard();
-        node.watches.add(shard, key.db, key.name, key.expired, watch);
+        node.watches.add(shard, key.table_db, key.name, key.expired, watch);
     }
 }
 

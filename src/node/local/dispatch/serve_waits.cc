@@ -262,7 +262,7 @@ bool call_rest_of_queue(WorkerCore& worker, const KeyWait& silent, const std::st
     Waits firsts = waits.firsts(silent.db, key);
     std::erase_if(firsts, [&](const auto& first) { return first->queue != silent.queue; });
     if (firsts.empty()) return true;
-    const CellName name(silent.db, key);
+    const CellName name = worker.run.databases.name_of(silent.db, key);
     const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
     if (!worker.locks.try_take_one(at.shard())) return false;
     (void)load_in_place(worker.run.store, 0, at);  // the value may have left memory since it was written
@@ -280,7 +280,7 @@ void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, int
     const KeyWaits& waits = worker.node.key_waits;
     Waits firsts = waits.firsts(db, key);
     if (firsts.empty()) return;
-    const CellName name(db, key);
+    const CellName name = worker.run.databases.name_of(db, key);
     const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
     const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
     walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {

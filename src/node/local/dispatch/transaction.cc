@@ -55,7 +55,7 @@ bool prepare_queue(NodeView& node, ClientState& client) {
 
 bool TransactionRunner::expired_since(const ClientState& client, int64_t now_ms) const {
     return std::ranges::any_of(client.watch->keys, [&](const WatchState::Key& key) {
-        return !key.expired && is_expired(node_, key.db, key.name, now_ms);
+        return !key.expired && is_expired(node_, key.table_db, key.name, now_ms);
     });
 }
 
@@ -83,11 +83,12 @@ void TransactionRunner::watch(Call& call, std::string_view key) {
     const auto db = static_cast<DbId>(state.db.load());
     const auto same = [&](const WatchState::Key& watched) { return watched.db == db && watched.name == key; };
     if (std::ranges::any_of(state.watch->keys, same)) return;
-    const bool expired = is_expired(node_, db, key, call.now_ms);
-    state.watch->keys.push_back({db, std::string(key), expired});
+    const DbId table_db = node_.clients.core_of(state).worker.run.databases.stored(db);
+    const bool expired = is_expired(node_, table_db, key, call.now_ms);
+    state.watch->keys.push_back({db, std::string(key), expired, table_db});
     state.watched_bytes += key.size() + sizeof(WatchState::Key);
     const ShardId shard = make_key_ref(key, node_.store->hash_seed()).shard();
-    node_.watches.add(shard, db, key, expired, state.watch);
+    node_.watches.add(shard, table_db, key, expired, state.watch);
     state.watched_keys.store(static_cast<unsigned>(state.watch->keys.size()));
 }
 

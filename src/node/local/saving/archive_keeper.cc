@@ -113,10 +113,17 @@ void ArchiveKeeper::note_misdated_times() {
 void ArchiveKeeper::note_ring() {
     if (node_.cluster == nullptr) return note_misdated_times();
     const auto topology = node_.cluster->topology();
-    const RingState& ring = topology->ring->state();
-    if (ring.cluster_id == 0 || noted_ring_ == std::pair(ring.cluster_id, ring.epoch)) return;
-    noted_ring_ = {ring.cluster_id, ring.epoch};
-    parts_->archive.note_ring({log_clock_ms(node_), encode_ring(ring)});
+    const auto note = [this](int64_t at_ms, const RingState& ring) {
+        if (ring.cluster_id == 0 ||
+            (noted_ring_.first == ring.cluster_id && noted_ring_.second >= ring.epoch))
+            return;
+        noted_ring_ = {ring.cluster_id, ring.epoch};
+        parts_->archive.note_ring({at_ms, encode_ring(ring)});
+    };
+    // A swap decides which database a restored key is in, so it needs its exact time.
+    for (const auto& [at_ms, ring] : node_.cluster->swaps.take_adopted())
+        note(std::min(at_ms, log_clock_ms(node_)), ring);
+    note(log_clock_ms(node_), topology->ring->state());
 }
 
 Result<void> ArchiveKeeper::seal(bool with_base) {

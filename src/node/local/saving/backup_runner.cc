@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/io/log.h"
+#include "cluster/paxos/numbering_file.h"
 #include "control/control_plane.h"
 #include "engine/maintenance/backup.h"
 #include "engine/table/table.h"
@@ -26,6 +27,13 @@ void rewrite_if_open(Store& store, std::string_view file_name) {
     for (ShardId shard = 0; shard < kShards; ++shard)
         if (const auto table = store.table_reader(shard); table != nullptr && table->id() == table_id_of(file_name))
             store.rewrite_table_soon(shard);
+}
+
+Result<void> store_ring_numbering(const NodeCore& node) {
+    if (node.cluster == nullptr) return {};
+    const auto ring = node.cluster->topology()->ring;
+    if (ring->state().cluster_id == 0) return {};
+    return store_numbering(node.environment.disk, node.config.text("dir"), ring->state().databases);
 }
 
 }  // namespace
@@ -141,12 +149,13 @@ void BackupRunner::begin_save(bool is_backup) {
 
 Result<void> BackupRunner::link_backup() {
     Disk& disk = node_.environment.disk;
+    if (auto stored = store_ring_numbering(node_); !stored) return stored;
     // Without a log there's nothing to link to: it's switched on for as long as the backup takes, which
     // begins it with a base of everything.
     const bool only_for_this = !node_.store->log_enabled();
     Result<void> logged;
     if (only_for_this) logged = node_.store->set_log_enabled(true);
-    const std::string_view others[] = {kFunctionFileName};
+    const std::string_view others[] = {kFunctionFileName, kNumberingFileName};
     const auto made = logged ? make_backup(node_.store->segments(), node_.store->log(),
                                            backup_path(disk, node_.store->segments().directory(), began_ms_), others)
                              : Result<BackupReport>(fail(logged.error()));

@@ -166,7 +166,8 @@ bool ScriptRun::uses_undeclared_keys(const CommandSpec& spec, Args words) const 
     if (!find_keys(spec, words, positions)) return false;
     for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
         for (const KeyPosition& position : positions) {
-            const CellName name(db, words[static_cast<size_t>(position.index)]);
+            const CellName name =
+                client_.worker.run.databases.name_of(db, words[static_cast<size_t>(position.index)]);
             if (std::ranges::count(client_.worker.run.known, name.view(), &KeyRef::bytes) == 0) return true;
         }
     }

@@ -31,8 +31,8 @@ class KeyCommands {
     using Words = std::initializer_list<std::string_view>;
 
     /// `name` is a cell name, and outlives this.
-    KeyCommands(ChangeDraft& draft, ReplicaDialect dialect, std::string_view name)
-        : draft_(draft), dialect_(dialect), shown_(split_cell_name(name)) {}
+    KeyCommands(ChangeDraft& draft, const BatchTerms& terms, std::string_view name)
+        : draft_(draft), dialect_(terms.dialect), shown_(terms.databases.key_of(name)) {}
 
     /// Adds `command`, the key, `words` and `more`, in this order.
     void add(Words command, Words words = {}, std::span<const std::string_view> more = {}) {
@@ -349,13 +349,22 @@ bool add_whole_cell(const ChangedCell& change, KeyCommands out) {
     return true;
 }
 
-bool add_as_deltas(std::string_view name, const ChangedCell& change, ReplicaDialect dialect,
+bool add_as_deltas(std::string_view name, const ChangedCell& change, const BatchTerms& terms,
                    ChangeDraft& draft) {
     ChangeDraft attempt;
-    KeyCommands out(attempt, dialect, name);
+    KeyCommands out(attempt, terms, name);
     if (!batch_commands_cc::add_delta_commands(change, out)) return false;
     draft.add(attempt);
     return true;
+}
+
+void add_swaps(DatabaseNumbers present, const DatabaseNumbers& next, ChangeDraft& draft) {
+    for (DbId db = 0; present != next; ++db) {
+        const DbId other = present.shown(next.stored(db));
+        if (other == db) continue;
+        draft.add(0, {"SWAPDB", std::to_string(db), std::to_string(other)});
+        present.exchange(db, other);
+    }
 }
 
 }  // namespace
@@ -364,15 +373,16 @@ BatchCommands commands_of_batch(const ChangeBatch& batch, const BatchTerms& term
     BatchCommands result;
     for (const ChangeJournal::Shard& shard : batch.shards()) {
         for (const auto& [name, change] : shard.cells) {
-            if (terms.uses_deltas && add_as_deltas(name, change, terms.dialect, result.draft)) continue;
+            if (terms.uses_deltas && add_as_deltas(name, change, terms, result.draft)) continue;
             const int64_t start_ns = change.pages ? clock.monotonic_ns() : 0;
-            if (!add_whole_cell(change, KeyCommands(result.draft, terms.dialect, name))) {
+            if (!add_whole_cell(change, KeyCommands(result.draft, terms, name))) {
                 result.damaged_key = name;
                 return result;
             }
             if (change.pages) result.large_values_ns += clock.monotonic_ns() - start_ns;
         }
     }
+    add_swaps(terms.databases, terms.next_databases, result.draft);
     return result;
 }
 

@@ -67,7 +67,7 @@ void CellSnapshot::write(const Found& key) {
         if (status_) note_damage(key.name);
         return;
     }
-    const DatabaseKey shown = split_cell_name(key.name);
+    const DatabaseKey shown = terms_.databases.key_of(key.name);
     if (!terms_.field_expiry) dumped->payload = without_field_expiry(std::move(dumped->payload));
     out_.add_key(shown.db, shown.key, dumped->payload, cell.key_expire_at_ms());
 }

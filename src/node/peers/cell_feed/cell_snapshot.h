@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "cluster/wire/database_numbers.h"
 #include "node/peers/cell_feed/change_journal.h"
 #include "rdb/rdb_writer.h"
 
@@ -21,6 +22,7 @@ namespace torc {
 struct CellDumpTerms {
     bool compress = false;
     bool field_expiry = false;  // false: hash fields lose their expiry, which Redis 7.0 doesn't know
+    DatabaseNumbers databases = {};
 };
 
 class CellSnapshot {

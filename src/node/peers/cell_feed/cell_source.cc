@@ -108,7 +108,22 @@ bool CellSource::is_on() const {
     return node_.cluster->observer.load() != nullptr;
 }
 
+DatabaseNumbers CellSource::ring_numbers() const {
+    return node_.cluster->topology()->ring->state().databases;
+}
+
+DatabaseNumbers CellSource::sent_numbers() const {
+    const std::lock_guard guard(numbers_mutex_);
+    return sent_numbers_;
+}
+
+void CellSource::set_sent_numbers(const DatabaseNumbers& numbers) {
+    const std::lock_guard guard(numbers_mutex_);
+    sent_numbers_ = numbers;
+}
+
 void CellSource::start(WorkerHost& host) {
+    set_sent_numbers(ring_numbers());
     host_ = &host;
     journal_.reset();
     node_.cluster->observer = &journal_;
@@ -139,7 +154,7 @@ Result<void> CellSource::on_timer(bool is_awaited) {
     is_sending_ = true;
     host_->run_blocking([this] {
         send_functions();
-        if (journal_.keys() != 0) send_batch();
+        if (journal_.keys() != 0 || sent_numbers() != ring_numbers()) send_batch();
         is_sending_ = false;
     });
     return {};
@@ -162,11 +177,13 @@ void CellSource::send_batch() {
     Store& store = *node_.store;
     std::optional<ChangeBatch> batch;
     Epoch taken;
+    DatabaseNumbers numbers;
     wait_for_long_holders(store);
     {
         // No command or merge is half done now, so the batch has each of them whole.
         const AllShardsLocked locked(store);
         taken = epoch();
+        numbers = ring_numbers();
         if (!is_on() || makes_snapshot_ || journal_.has_overflowed()) return;
         batch.emplace(journal_, store, *node_.cluster->snapshots);
     }
@@ -175,12 +192,13 @@ void CellSource::send_batch() {
         lost_stream_ = taken.stream;
         return;
     }
-    if (!publish(*batch, taken, true)) (void)publish(*batch, taken, false);
+    if (!publish(*batch, taken, numbers, true)) (void)publish(*batch, taken, numbers, false);
 }
 
-bool CellSource::publish(const ChangeBatch& batch, const Epoch& taken, bool uses_deltas) {
+bool CellSource::publish(const ChangeBatch& batch, const Epoch& taken, const DatabaseNumbers& numbers,
+                         bool uses_deltas) {
     const Clock& clock = node_.environment.clock;
-    const BatchTerms terms{node_.followers.dialect(), uses_deltas};
+    const BatchTerms terms{node_.followers.dialect(), uses_deltas, sent_numbers(), numbers};
     const BatchCommands commands = commands_of_batch(batch, terms, clock);
     rests_until_ns_ =
         clock.monotonic_ns() + std::min(kRestPerLargeValues * commands.large_values_ns, kMaxBatchRestNs);
@@ -192,7 +210,9 @@ bool CellSource::publish(const ChangeBatch& batch, const Epoch& taken, bool uses
     }
     const bool is_published = node_.followers.publish_if(commands.draft, [&] {
         const Epoch now = epoch();
-        return now.stream == taken.stream && (!uses_deltas || now.snapshots == taken.snapshots);
+        if (now.stream != taken.stream || (uses_deltas && now.snapshots != taken.snapshots)) return false;
+        set_sent_numbers(numbers);
+        return true;
     });
     return is_published || epoch().stream != taken.stream;
 }
@@ -214,7 +234,7 @@ void CellSource::begin_snapshot(RdbWriter& out, bool field_expiry) {
     snapshot_shard_ = 0;
     out.begin(node_.environment.clock.wall_ms());
     for (const auto& library : functions_.libraries()) out.add_function(library->code);
-    const CellDumpTerms terms{node_.config.text("rdbcompression") != "no", field_expiry};
+    const CellDumpTerms terms{node_.config.text("rdbcompression") != "no", field_expiry, sent_numbers()};
     snapshot_.emplace(*node_.store, *node_.cluster->snapshots, journal_, out, terms);
 }
 

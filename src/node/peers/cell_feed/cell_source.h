@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <mutex>
 #include <optional>
 #include <string>
 
@@ -52,10 +53,14 @@ class CellSource final : public ReplicaSource {
 
     bool is_on() const;
     Epoch epoch() const { return {ended_streams_.load(), begun_snapshots_.load()}; }
+    DatabaseNumbers ring_numbers() const;
+    DatabaseNumbers sent_numbers() const;
+    void set_sent_numbers(const DatabaseNumbers& numbers);
     void send_functions();
     void send_batch();
     /// Returns false if a snapshot has begun meanwhile, so that the batch must be sent without deltas.
-    bool publish(const ChangeBatch& batch, const Epoch& taken, bool uses_deltas);
+    bool publish(const ChangeBatch& batch, const Epoch& taken, const DatabaseNumbers& numbers,
+                 bool uses_deltas);
     void drop_journal();
     void repair(const std::string& key);
 
@@ -68,6 +73,8 @@ class CellSource final : public ReplicaSource {
     std::atomic<ShardId> snapshot_shard_{0};
     std::atomic<uint64_t> ended_streams_{0}, begun_snapshots_{0};
     std::atomic<uint64_t> lost_stream_{UINT64_MAX};  // the Epoch::stream of a batch that couldn't be sent
+    mutable std::mutex numbers_mutex_;
+    DatabaseNumbers sent_numbers_;  // at the end of the stream, where a snapshot begins too
 
     std::atomic<bool> is_sending_{false};
     // ---- used by the task that `is_sending_` stands for, and by on_timer() while there is none
