@@ -180,6 +180,59 @@ TEST_F(RacingCoordinator, AStandInCountsOnceTheOwnersAreSilent) {
     EXPECT_EQ(client_->take(), ":1\r\n");
 }
 
+TEST_F(RacingCoordinator, AStandInDoesNotOverruleAnOwnerThatObjects) {
+    alive(kB, Liveness::down);
+    publish();
+    for (const BusStatus answer : {BusStatus::unlike, BusStatus::doubted, BusStatus::elsewhere}) {
+        EXPECT_EQ((*client_)("INCR " + key_), "");
+        const uint64_t op = merge_to(kD);
+        ack(kC, op, answer);
+        ack(kD, op);
+        pass_deadline();
+        EXPECT_THAT(client_->take(), testing::StartsWith("-INDOUBT")) << static_cast<int>(answer);
+    }
+}
+
+TEST_F(RacingCoordinator, AnOwnerThatObjectsIsAskedAgainUntilItAcknowledges) {
+    ASSERT_TRUE(config->set({{"write-consistency", "all"}}));
+    EXPECT_EQ((*client_)("INCR " + key_), "");
+    pass_ms(200);
+    const uint64_t op = merge_to(kD);  // D stands in for B
+    ack(kD, op);
+    ack(kB, merge_to(kB), BusStatus::doubted);
+    ack(kC, merge_to(kC));
+    pass_ms(100);
+    ASSERT_EQ(client_->take(), "");
+    ack(kB, merge_to(kB));
+    EXPECT_EQ(client_->take(), ":1\r\n");
+}
+
+TEST_F(RacingCoordinator, AStandInCountsOnceTheObjectingOwnerHasAcknowledged) {
+    ASSERT_TRUE(config->set({{"write-consistency", "all"}}));
+    alive(kB, Liveness::down);
+    publish();
+    EXPECT_EQ((*client_)("INCR " + key_), "");
+    ack(kD, merge_to(kD));
+    ack(kC, merge_to(kC), BusStatus::unlike);
+    ack(kC, merge_to(kC));
+    EXPECT_EQ(client_->take(), ":1\r\n");
+}
+
+TEST_F(RacingCoordinator, OwnersAreAwaitedAgainWhenTheWriteStartsAnew) {
+    alive(kB, Liveness::down);
+    publish();
+    EXPECT_EQ((*client_)("INCR " + key_), "");
+    pass_ms(200);
+    ack(kC, merge_to(kC), BusStatus::elsewhere);
+    ++ring.epoch;
+    publish();
+    pass_ms(100);
+    ack(kD, merge_to(kD));
+    EXPECT_EQ(client_->take(), "");
+    ack(kC, merge_to(kC));
+    EXPECT_EQ(client_->take(), ":1\r\n");
+}
+
 TEST_F(RacingCoordinator, AnUnsettledFirstOwnerPassesForwardsOnToItsSubstitute) {
     core().unsettle_all();
     ForwardMessage message;

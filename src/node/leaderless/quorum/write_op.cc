@@ -13,6 +13,14 @@
 #include "repl/cell/cell_delta.h"
 
 namespace torc {
+namespace {
+
+/// A replica gives these answers before it looks for a race, and another coordinator may be their cause.
+bool may_hide_race(BusStatus status) {
+    return status == BusStatus::unlike || status == BusStatus::doubted || status == BusStatus::elsewhere;
+}
+
+}  // namespace
 
 WriteOp::WriteOp(PeerLayer& peers, Reconciler& reconciler, ShardId shard, Terms terms, std::string changes,
                  std::shared_ptr<ReplicaAcks> acks, ReplyTicket ticket, Begun begun)
@@ -48,6 +56,7 @@ void WriteOp::start() {
     epoch_ = peers_.plans.topology().ring->epoch();
     quorum_ = owners_ = Quorum(*plan_, terms_.level, true);
     started_ms_ = peers_.clock.now_ms();
+    hedged_ = false;
     targets_.clear();
     bool counted = plan_->self >= 0;
     if (counted) count(static_cast<size_t>(plan_->self), false);
@@ -112,10 +121,11 @@ void WriteOp::count(size_t place, bool stand_in) {
 }
 
 /// Only owners can tell that another coordinator has written the key. So stand-ins count once the owners can't
-/// meet the level or have been silent, and never after one of them has reported a race.
+/// meet the level or have been silent, but not while one of them objects or after one has reported a race.
 bool WriteOp::is_met() const {
     if (owners_.met()) return true;
     if (!quorum_.met() || std::ranges::any_of(targets_, &Target::raced)) return false;
+    if (std::ranges::any_of(targets_, &Target::objects)) return false;
     Quorum expected = owners_;
     for (const Target& target : targets_)
         if (target.waiting && !target.stand_in) expected.count(target.place);
@@ -141,7 +151,7 @@ bool WriteOp::over() {
 void WriteOp::send_again() {
     if (answered_ || begun_.pauses != peers_.fencing.pauses()) return;
     for (Target& target : targets_)
-        if (!target.waiting && !target.stand_in && !target.raced && !quorum_.counted(target.place))
+        if (!target.waiting && !target.stand_in && !target.raced && !owners_.counted(target.place))
             target.waiting = send_changes(target.node, MergeReason::write);
 }
 
@@ -208,7 +218,9 @@ bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
     const bool stand_in = target->stand_in;
     // Decided by a node that was held for down: others may have decided otherwise.
     if (!answered_ && begun_.doubts != peers_.fencing.times_fenced()) return false;
+    if (!stand_in && may_hide_race(ack.status)) target->objects = true;
     if (ack.status == BusStatus::done) {
+        target->objects = false;
         TORC_CHECK(answered_ || !is_of_older_ring());  // Invariant 15
         count(place, stand_in);
         if (!stand_in && acks_ != nullptr)

@@ -66,6 +66,7 @@ class WriteOp final : public BusOp {
         bool waiting = false;
         uint8_t reconciled = 0;  // so often
         bool raced = false;      // it has answered `concurrent`, and will never acknowledge this write
+        bool objects = false;    // an owner whose answer may hide a race, until it acknowledges
     };
     bool send_changes(NodeId node, MergeReason reason);
     void send_to(NodeId node, size_t place, bool stand_in);
