@@ -81,7 +81,7 @@ Result<void> ControlPlane::open() {
         if (facts.id != cluster_.self) state_.membership.remember(facts, state_.now());
     seen_incarnation_ = state_.membership.self().incarnation;
     cluster_.set_incarnation(seen_incarnation_);
-    handoffs_.restore(handoff_file_.load().value_or(""));
+    handoffs_.restore(handoff_file_.load().value_or(""), state_.ring(), cluster_.placement);
     on_ring_adopted();
     publish();
     return {};
@@ -287,7 +287,7 @@ void ControlPlane::pump() {
     state_.links.send(ControlFrame::step_down, step_down_.take_outgoing());
     state_.links.send(ControlFrame::busy_watch, busy_watch_.take_outgoing());
     if (handoffs_.take_changed()) {
-        handoff_file_.set(handoffs_.save());
+        handoff_file_.set(handoffs_.save(table_->state()));
         changed_ = true;
     }
     handoff_file_.poll(*host_, state_.now_ms());

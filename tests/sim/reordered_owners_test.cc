@@ -61,11 +61,16 @@ TEST_F(ReorderedOwners, AKeyIsUnavailableUntilItsFormerReplicaIsBack) {
     expect_unavailable();
     cluster_.crash(coordinator);
     ASSERT_TRUE(cluster_.start(coordinator));
+    const unsigned joiner = cluster_.add_machine();
+    cluster_.machine(joiner).seeds = {SimNet::host_of(third) + ":" + std::to_string(SimNet::kBusPort)};
+    ASSERT_TRUE(cluster_.start(joiner));
     expect_unavailable();
+    EXPECT_EQ(ring(third).members.size(), 3U);
 
     ASSERT_TRUE(cluster_.start(former));
     for (int i = 0; i < 100; ++i) EXPECT_NE(ask("GET " + key), "$-1\r\n");
-    cluster_.run_for(3 * kS);
+    cluster_.run_for(6 * kS);
+    EXPECT_EQ(ring(third).members.size(), 4U);
     cluster_.crash(former);
     cluster_.run_for(3 * kS);
     EXPECT_EQ(ask("GET " + key), "$1\r\n1\r\n");

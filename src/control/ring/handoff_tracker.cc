@@ -33,8 +33,8 @@ std::string HandoffTracker::report(const RingTable& ring, const ShardSet& unfini
 }
 
 void HandoffTracker::on_ring(const RingTable& before, const RingTable& after, const KeyPlacement& placement) {
-    // A move has copied the keys by the time it ends. A switch may come during it, or be adopted with its
-    // end.
+    has_changed_ |= !placement.is_plain();
+    // A move has copied the keys by its end. A switch may come during it, or be adopted with its end.
     const bool has_moved = before.state().move && before.state().tokens != after.state().tokens;
     for (ShardId shard = 0; shard < kShards; ++shard) {
         const auto holders = has_moved ? before.next_owners(shard) : before.owners(shard);
@@ -63,8 +63,9 @@ void HandoffTracker::on_absent(NodeId node) {
         if (former.node == node) former.was_absent = true;
 }
 
-std::string HandoffTracker::save() const {
+std::string HandoffTracker::save(const RingState& ring) const {
     WireWriter writer;
+    writer.string(encode_ring(ring));
     for (const FormerReplica& former : former_) {
         writer.u64(former.node);
         writer.u8(former.copies);
@@ -73,14 +74,16 @@ std::string HandoffTracker::save() const {
     return writer.take();
 }
 
-void HandoffTracker::restore(std::string_view saved) {
-    for (WireReader reader(saved); reader.ok() && reader.left() != 0;) {
-        const FormerReplica former{.node = reader.u64(),
-                                   .copies = reader.u8(),
-                                   .shards = shard_set_of(reader.raw(kShardSetBytes)),
-                                   .was_absent = true};
-        if (reader.ok()) former_.push_back(former);
-    }
+void HandoffTracker::restore(std::string_view saved, const RingState& ring, const KeyPlacement& placement) {
+    WireReader reader(saved);
+    const auto saved_ring = decode_ring(reader.string(saved.size()));
+    if (!saved_ring || saved_ring->cluster_id != ring.cluster_id) return;
+    while (reader.ok() && reader.left() != 0)
+        former_.push_back({.node = reader.u64(),
+                           .copies = reader.u8(),
+                           .shards = shard_set_of(reader.raw(kShardSetBytes))});
+    on_ring(RingTable(*saved_ring), RingTable(ring), placement);
+    for (FormerReplica& former : former_) former.was_absent = true;
 }
 
 void HandoffTracker::add(NodeId node, Copies copies, ShardId shard) {
@@ -88,7 +91,6 @@ void HandoffTracker::add(NodeId node, Copies copies, ShardId shard) {
         former_, [&](const FormerReplica& former) { return former.node == node && former.copies == copies; });
     if (at == former_.end()) at = former_.insert(at, {.node = node, .copies = copies, .shards = {}});
     at->shards.set(shard);
-    has_changed_ = true;
 }
 
 void HandoffTracker::release_if(const std::function<bool(const FormerReplica&, ShardId)>& is_done) {

@@ -28,12 +28,13 @@ class HandoffTracker {
     void on_absent(NodeId node);
 
     const std::vector<FormerReplica>& former_replicas() const { return former_; }
-    /// True if the former replicas have changed since the last call.
+    /// True if the former replicas or their ring have changed since the last call.
     bool take_changed() { return std::exchange(has_changed_, false); }
 
-    /// The contents of the file `cluster-handoffs`. A restored replica counts as having been absent.
-    std::string save() const;
-    void restore(std::string_view saved);
+    /// Returns the contents of the file `cluster-handoffs`.
+    std::string save(const RingState& ring) const;
+    /// After a crash `ring` may be newer than the file. A restored replica counts as having been absent.
+    void restore(std::string_view saved, const RingState& ring, const KeyPlacement& placement);
 
   private:
     void add(NodeId node, Copies copies, ShardId shard);

@@ -27,6 +27,13 @@ bool may_be_reached_at(const std::string& shown, const std::string& host) {
     return host == shown || host.find_first_not_of("0123456789.") != std::string::npos;
 }
 
+/// A new member wouldn't know that a former replica still has keys. Returns the reason to wait, or "".
+std::string awaited_handoff(const Topology& topology, const RingStep& step) {
+    const auto former = std::ranges::find_if(topology.former_replicas, &FormerReplica::was_absent);
+    if (step.kind == RingStep::Kind::replace || former == topology.former_replicas.end()) return {};
+    return fmt::format("node {} has yet to hand off keys: start it or replace it", node_name(former->node));
+}
+
 }  // namespace
 
 void RingJoiner::on_tick() {
@@ -199,6 +206,7 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
                                ? "it runs a release that doesn't support linearizable keys"
                                : obstacle_to_joining(terms, ring.linearizable);
     if (obstacle.empty()) obstacle = obstacle_to_moving(cluster_, state_.now_ms());
+    if (obstacle.empty()) obstacle = awaited_handoff(*cluster_.topology(), step);
     if (!obstacle.empty()) {
         state_.keeper.note_once(fmt::format("Node {} can't join: {}", node_name(joiner), obstacle));
         return state_.links.send(joiner, ControlFrame::join_refusal, obstacle);

@@ -78,11 +78,18 @@ TEST_F(Handoffs, ARemovedNodeIsNotAwaited) {
 
 TEST_F(Handoffs, ARestartKeepsThem) {
     const ShardSet awaited = awaited_from(second);
-    const std::string saved = std::exchange(tracker, {}).save();
-    tracker.restore(saved);
+    const std::string saved = std::exchange(tracker, {}).save(united.state());
+    tracker.restore(saved, united.state(), placement);
     tracker.on_ring(RingTable(RingState{}), united, placement);
     EXPECT_EQ(awaited_from(second), awaited);
     EXPECT_THAT(tracker.former_replicas(), testing::Each(testing::Field(&FormerReplica::was_absent, true)));
+}
+
+TEST_F(Handoffs, ACrashBeforeTheFileIsWrittenLosesNone) {
+    const ShardSet awaited = awaited_from(second);
+    tracker = {};
+    tracker.restore(tracker.save(spread.state()), united.state(), placement);
+    EXPECT_EQ(awaited_from(second), awaited);
 }
 
 }  // namespace
