@@ -42,8 +42,14 @@ std::string obstacle_of_swaps(const AdmissionTerms& terms, uint16_t bus_version,
         return "it runs a release that doesn't support SWAPDB";
     if (!terms.has_own_keys || terms.databases == ring.databases) return {};
     return "SWAPDB has numbered the cluster's databases differently from those of its own keys. Start it "
-           "with an "
-           "empty directory, and import the keys";
+           "with an empty directory, and import the keys";
+}
+
+/// A new member wouldn't know that a former replica still has keys. Returns the reason to wait, or "".
+std::string awaited_handoff(const Topology& topology, const RingStep& step) {
+    const auto former = std::ranges::find_if(topology.former_replicas, &FormerReplica::was_absent);
+    if (step.kind == RingStep::Kind::replace || former == topology.former_replicas.end()) return {};
+    return fmt::format("node {} has yet to hand off keys: start it or replace it", node_name(former->node));
 }
 
 }  // namespace
@@ -245,6 +251,7 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
         step.node = predecessor;
         obstacle = obstacle_to_succession(predecessor, state_, cluster_);
     }
+    if (obstacle.empty()) obstacle = awaited_handoff(*cluster_.topology(), step);
     if (!obstacle.empty()) {
         state_.keeper.note_once(fmt::format("Node {} can't join: {}", node_name(joiner), obstacle));
         return state_.links.send(joiner, ControlFrame::join_refusal, obstacle);

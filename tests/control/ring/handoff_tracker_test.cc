@@ -54,6 +54,23 @@ TEST_F(Handoffs, SwitchingBackAwaitsTheCoordinatorInstead) {
     EXPECT_TRUE(awaited_from(coordinator).any());
 }
 
+TEST_F(Handoffs, AMoveNeedsNoHandoffAndHidesNoSwitch) {
+    const RingState two = force_remove(spread.state(), 3).value();
+    const RingTable moving(begin_join(two, {4, "", "", 4}).value());
+    for (RingState next : {moving.state(), finish_move(moving.state()).value(), two}) {
+        const RingTable unswitched(next);
+        tracker = {};
+        tracker.on_ring(moving, unswitched, placement);
+        EXPECT_TRUE(tracker.former_replicas().empty());
+        next.coordinators = Coordinators::one;
+        tracker.on_ring(moving, RingTable(next), placement);
+        for (ShardId shard = 0; shard < kShards; ++shard) {
+            const NodeId holder = unswitched.owners(shard)[0];
+            ASSERT_EQ(awaited_from(holder)[shard], holder != unswitched.owners(0)[0]) << shard;
+        }
+    }
+}
+
 TEST_F(Handoffs, ARemovedNodeIsNotAwaited) {
     tracker.on_ring(united, RingTable(force_remove(united.state(), second).value()), placement);
     EXPECT_TRUE(awaited_from(second).none());
@@ -61,11 +78,18 @@ TEST_F(Handoffs, ARemovedNodeIsNotAwaited) {
 
 TEST_F(Handoffs, ARestartKeepsThem) {
     const ShardSet awaited = awaited_from(second);
-    const std::string saved = std::exchange(tracker, {}).save();
-    tracker.restore(saved);
+    const std::string saved = std::exchange(tracker, {}).save(united.state());
+    tracker.restore(saved, united.state(), placement);
     tracker.on_ring(RingTable(RingState{}), united, placement);
     EXPECT_EQ(awaited_from(second), awaited);
     EXPECT_THAT(tracker.former_replicas(), testing::Each(testing::Field(&FormerReplica::was_absent, true)));
+}
+
+TEST_F(Handoffs, ACrashBeforeTheFileIsWrittenLosesNone) {
+    const ShardSet awaited = awaited_from(second);
+    tracker = {};
+    tracker.restore(tracker.save(spread.state()), united.state(), placement);
+    EXPECT_EQ(awaited_from(second), awaited);
 }
 
 }  // namespace
