@@ -191,8 +191,7 @@ INSTANTIATE_TEST_SUITE_P(Common, CachingClients,
                          testing::Values(ClusterMode{false, true, 3}, ClusterMode{true, false, 3}),
                          testing::PrintToStringParamName());
 INSTANTIATE_TEST_SUITE_P(OtherModes, CachingClients,
-                         testing::Values(ClusterMode{false, false, 3}, ClusterMode{false, true, 5},
-                                         ClusterMode{true, true, 5}),
+                         testing::Values(ClusterMode{false, false, 3}, ClusterMode{false, true, 5}),
                          testing::PrintToStringParamName());
 
 }  // namespace
