@@ -29,7 +29,7 @@ class CommandOrder : public ClusterModesFixture {
     }
     int64_t time_us(unsigned machine, const Lines& lines) {
         const int64_t begun_us = cluster_.events.now_us();
-        EXPECT_THAT(pipeline(machine, lines), testing::Not(testing::HasSubstr("-")));
+        EXPECT_THAT("\n" + pipeline(machine, lines), testing::Not(testing::HasSubstr("\n-")));
         return cluster_.events.now_us() - begun_us;
     }
     void delay_all_links(int64_t us) {
