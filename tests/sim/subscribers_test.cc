@@ -127,6 +127,14 @@ TEST_F(SubscribersOfTwoPorts, ThePortDecidesBetweenAllNodesAndOne) {
     EXPECT_EQ(ask(connect_to(0, PortView::standalone), {"PUBSUB NUMSUB news"}), numsub(10));
     EXPECT_EQ(ask(connect_to(0, PortView::cluster_node), {"PUBLISH __keyevent@0__:set a"}), ":2\r\n");
     EXPECT_EQ(take_messages(shares), 5U) << "a client's message is no event";
+
+    // Cluster clients that haven't moved to their port yet.
+    on_each_node("CONFIG SET cluster-keyspace-scope node");
+    cluster_.run_for(300 * kMs);
+    const auto on_usual_port = on_each_node("SUBSCRIBE __keyspace@0__:a");
+    ask(0, "SET a 2");
+    EXPECT_EQ(take_messages(on_usual_port), 1U);
+    EXPECT_EQ(ask(0, "PUBLISH news 1"), ":2\r\n");
 }
 
 class CachingClients : public ClusterModesFixture {

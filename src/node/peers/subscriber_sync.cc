@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "commands/cluster/port_view.h"
 #include "node/local/core/worker_core.h"
 
 namespace torc {
@@ -30,7 +31,7 @@ void SubscriberSync::follow_topology() {
     ChannelTable::Cluster seen;
     seen.version = topology.version;
     seen.has_one_coordinator = plans_.ring().decides_as_one();
-    seen.has_cluster_port = worker_.live.cluster_client_port.load(std::memory_order_relaxed) != 0;
+    seen.has_cluster_port = usual_port_view(worker_.live) == PortView::standalone;
     seen.is_replica = seen.has_one_coordinator && shown_owner(topology, cluster, 0) != cluster.self;
     for (const Peer& peer : topology.peers)
         if (peer.usable()) seen.live_peers.push_back(peer.id);
