@@ -81,6 +81,10 @@ TEST_F(SubscribersOfOnePort, TheSwitchCountsAllNodesAndRepeatsNoEvent) {
         after_readonly.push_back(ask(client, {"PUBSUB NUMSUB news"}));
     }
     EXPECT_THAT(after_readonly, testing::UnorderedElementsAre(numsub(3), numsub(0), numsub(0)));
+
+    for (const Connection& client : on_each_node("CONFIG SET cluster-keyspace-scope node"))
+        EXPECT_EQ(ask(client, {"PUBSUB NUMSUB news", "READONLY", "PUBSUB NUMSUB news"}),
+                  numsub(1) + "+OK\r\n" + numsub(1));
 }
 
 TEST_F(SubscribersOfOnePort, CountsFollowConnectionsLinksAndNodes) {

@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/text/glob.h"
 #include "commands/client_state.h"
+#include "commands/cluster/port_view.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/client_registry.h"
 #include "node/local/clients/inbox.h"
@@ -158,12 +159,14 @@ size_t ChannelTable::size(ChannelKind kind) const {
 }
 
 size_t ChannelTable::listeners(const ClientState& asker, ChannelKind kind, std::string_view name) const {
+    const bool wants_share = expects_own_share(asker, clients_.core_of(asker).thread.live);
     const std::shared_lock guard(mutex_);
+    const auto found = table(kind).find(name);
+    const size_t own = found == table(kind).end() ? 0 : found->second.size();
+    if (wants_share) return own;
     // Socket.IO adds up the answers of all nodes that ioredis knows, and ioredis sends READONLY to replicas.
     // The primary's answer has these subscribers already.
     if (cluster_.is_replica && asker.port_view == PortView::mixed && asker.readonly) return 0;
-    const auto found = table(kind).find(name);
-    const size_t own = found == table(kind).end() ? 0 : found->second.size();
     return own + (counts_all_nodes(asker) ? remote_.count(kind, name) : 0);
 }
 
