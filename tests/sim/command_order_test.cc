@@ -170,7 +170,7 @@ TEST_P(CommandOrder, IsThatOfOneServer) {
     expect_bulk_loads_to_stay_parallel();
     ASSERT_EQ(pipeline(a_, {"XGROUP CREATE {t}s g $ MKSTREAM"}), "+OK\r\n");
     for (const unsigned waiting : {a_, b_})
-        for (const unsigned pushing : {a_, c_}) expect_waiter_first(waiting, pushing);
+        for (const unsigned pushing : {a_, b_, c_}) expect_waiter_first(waiting, pushing);
     expect_pusher_not_to_see_reserved_element();
     expect_arrival_order();
     expect_idle_consumers_not_to_throttle_pushes();
