@@ -41,6 +41,7 @@ struct TraceRecord {
         scripted = 4,  // the same for a script
         slow = 5,      // these words, shortened as in the slow log, took `ns`
         denial = 6,    // the ACL refused the word to a script. `number` is the Denial::Reason
+        read = 7,      // a script read this undeclared key, of `number` bytes, while some client caches
     };
     Kind kind = Kind::calls;
     uint64_t number = 0, ns = 0;

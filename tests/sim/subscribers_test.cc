@@ -170,6 +170,14 @@ class CachingClients : public ClusterModesFixture {
         EXPECT_EQ(ask(client, {"SET {t}k v", "GET {t}k", "SETNX {t}k w"}), ok_ + bulk("v") + ":0\r\n");
         EXPECT_EQ(after_write(client), invalidation_);
     }
+    void expect_reads_of_scripts(unsigned machine) {
+        const Connection client = caching(machine, "");
+        const std::string script = "EVAL \"return redis.call('get','{t}k')\" 1 ";
+        EXPECT_EQ(ask(client, {script + "{t}k"}), bulk("v"));
+        EXPECT_EQ(after_write(client), invalidation_);
+        const std::string undeclared = ask(client, {script + "{t}other"});
+        EXPECT_EQ(undeclared + after_write(client), bulk("v") + invalidation_);
+    }
     void expect_opt_in_with_redirect(unsigned machine) {
         const Connection target = connect(machine);
         const std::string id = std::to_string(std::stoull(ask(target, {"CLIENT ID"}).substr(1)));
@@ -191,6 +199,7 @@ TEST_P(CachingClients, HearOfEachChangeOnce) {
         SCOPED_TRACE(machine == a_ ? "on the coordinator" : "on a node that forwards");
         expect_broadcasts(machine);
         expect_no_loop(machine);
+        expect_reads_of_scripts(machine);
         expect_opt_in_with_redirect(machine);
     }
     const Connection client = caching(b_, "");

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -485,6 +486,23 @@ std::optional<Outcome> route(WorkerCore& worker, ClientCore& client, const Prepa
     return Outcome::done;
 }
 
+/// For a command of a forwarded script. The client's node knows only the declared keys, and may have to
+/// invalidate the others.
+void trace_undeclared_reads(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+    if ((spec.flags & kReadonly) == 0 || !worker.node.cluster->changed_keys.wanted()) return;
+    const RunningCommand& run = worker.run;
+    std::vector<KeyPosition> positions;
+    find_keys(spec, args, positions);
+    for (const KeyPosition& position : positions) {
+        const Args key = args.subspan(static_cast<size_t>(position.index), 1);
+        const CellName name = run.databases.name_of(selected_db(*client.state), key.front());
+        const KeyRef read = make_key_ref(name.view(), run.store.hash_seed());
+        const auto is_read = [&](const KeyRef& known) { return known.hash == read.hash && known.bytes == read.bytes; };
+        if (std::ranges::none_of(run.known, is_read))
+            client.trace->contents.add(TraceRecord::Kind::read, key.front().size(), 0, key);
+    }
+}
+
 Outcome done_or_blocked(ClientCore& client) {
     if (__builtin_expect(client.state->block.kind == Block::Kind::none, 1)) return Outcome::done;
     client.pause = Pause::block;
@@ -606,6 +624,7 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
     show_inner_command(worker, client, spec, args, source);
+    if (client.trace != nullptr && !source.empty()) trace_undeclared_reads(worker, client, spec, args);
     if (worker.coordinator != nullptr && note_inner_command(worker, client, spec, args)) {
         account(worker, client, spec, args, timing, mark, errors_before);
         return;

@@ -1,6 +1,8 @@
 #include "node/local/dispatch/forward_accounting.h"
 
 #include <memory>
+#include <set>
+#include <vector>
 
 #include "commands/acl/access_rules.h"
 #include "node/local/dispatch/accounting.h"
@@ -52,7 +54,23 @@ void enter(WorkerCore& worker, ClientState& client, const TraceRecord& record) {
             return note_denial(
                 node, client, {static_cast<Denial::Reason>(record.number), std::string(record.words.front())},
                 "lua");
+        case Kind::read:
+            return;
     }
+}
+
+/// A change of these keys may have been reported before this node learned of the read. So the client is told
+/// right behind the reply not to keep them.
+void invalidate_undeclared_reads(ClientCore& client, const DecodedTrace& trace, bool is_complete) {
+    std::set<std::string_view> keys;
+    for (const TraceRecord& record : trace.records) {
+        if (record.kind != TraceRecord::Kind::read) continue;
+        keys.insert(record.words.front());
+        is_complete &= record.words.front().size() == record.number;
+    }
+    if (is_complete && keys.empty()) return;
+    const std::vector<std::string_view> list(keys.begin(), keys.end());
+    client.worker.node.tracking.invalidate_for(client.state->id, is_complete ? &list : nullptr);
 }
 
 }  // namespace forward_accounting_cc
@@ -87,6 +105,9 @@ void account_trace(ClientCore& client, uint64_t number, std::string_view bytes) 
     KeyspaceCounters::add(client.worker.counters.misses, trace->totals.misses);
     for (const TraceRecord& record : trace->records)
         forward_accounting_cc::enter(client.worker, *client.state, record);
+    if (const TrackingChoice& tracking = client.state->tracking; tracking.on && !tracking.broadcasts)
+        forward_accounting_cc::invalidate_undeclared_reads(client, *trace,
+                                                           bytes.size() < CommandTrace::kMaxRecordBytes);
 }
 
 void account_reply(ClientCore& client, const ForwardedCommand& command, std::string_view reply) {

@@ -50,6 +50,10 @@ class TrackingTable final : public Tracking {
     /// (keyspace/cluster_state/tracking_peers.h).
     void tell_changed(std::span<const std::string_view> keys, uint64_t by);
     void invalidate_all();
+    /// Sends one connection an invalidation of the keys, or of all keys if `keys` is null.
+    void invalidate_for(uint64_t client, const std::vector<std::string_view>* keys) {
+        send({client, kAnyPeriod}, keys, 0);
+    }
     /// Call it before any client connects.
     void is_on_cluster(TrackingPeers& peers) { peers_ = &peers; }
 
