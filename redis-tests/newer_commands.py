@@ -46,7 +46,7 @@ FAMILIES = {
         "SET K V (|E)", "SET K V", "DEL K", "RPUSH j a", "GETSET K V", "(MSET|MSETNX) K V K V",
         "SORT j ALPHA STORE k"], [
         "SET K V (IFEQ V|IFNE V|IFDEQ D|IFDNE D) (|GET) (||KEEPTTL|P)", "DELEX K (|IFEQ V|IFNE V|IFDEQ D|IFDNE D)",
-        "DIGEST K", "MSETEX (1 K V|2 K V K V) (||NX|XX) (|KEEPTTL|E|E)", "MSETEX 1 K V P", "SET K V (|NX|XX) (|GET) P",
+        "DIGEST K", "MSETEX (1 K V|2 K V K V) (||NX|XX) (|KEEPTTL|E|E)", "MSETEX 1 K V P",
         "INCREX K (|BYINT N) (|LBOUND N) (|UBOUND N) (|SATURATE) (||PERSIST|P|P ENX)",
         "INCREX K BYFLOAT R (|LBOUND R) (|UBOUND R) (|SATURATE) (||PERSIST|P|P ENX)",
         "BITOP (DIFF|DIFF1|ANDOR|ONE) K K (|j|j none)"]),

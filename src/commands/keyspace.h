@@ -101,8 +101,6 @@ class Keyspace {
     virtual void note_dropped_field(std::string_view /*name*/) {}
     /// A field of that hash that the command itself sets or removes, or whose expiry it changes.
     virtual void note_changed_field(std::string_view /*name*/) {}
-    /// Counts a value in `expired_keys` that the command didn't store, because its time had passed.
-    virtual void count_expired() {}
     /// True while Redis replicas are attached.
     virtual bool is_followed() const { return false; }
     /// A command that repeats a part of the running one, for its row's ReplicateFn (ReplicaFeed::notes()).

@@ -179,7 +179,6 @@ class StoreKeyspace : public Keyspace, public LargeValues {
         run_.news.note_dropped_field(name);
     }
     void note_changed_field(std::string_view name) override { run_.news.note_changed_field(name); }
-    void count_expired() override { KeyspaceCounters::add(run_.counters.expired); }
     void put_unannounced(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
     bool is_followed() const override { return run_.news.is_followed(); }
     void note_for_replicas(std::span<const std::string_view> words) override;

@@ -92,12 +92,11 @@ void set(Call& call) {
         if (!options->get) call.reply.null();
         return;
     }
-    if (*at_ms != kNoExpiry && *at_ms <= call.expiry_now_ms) {
+    // Redis 7.0 stores a value whose time has passed. The conditions come from Redis 8, which deletes the key.
+    if (options->condition.is_given() && *at_ms != kNoExpiry && *at_ms <= call.expiry_now_ms)
         call.keys.erase(key);
-        call.keys.count_expired();
-    } else {
+    else
         store(call, key, bytes, options->keep_ttl && old ? old->expire_at_ms : *at_ms);
-    }
     if (!options->get) call.reply.ok();
 }
 

@@ -62,10 +62,6 @@ void ClusterDatabase::note_changed_field(std::string_view name) {
     cells_.note_changed_field(name);
 }
 
-void ClusterDatabase::count_expired() {
-    cells_.count_expired();
-}
-
 bool ClusterDatabase::has_log() const {
     return cells_.has_log();
 }

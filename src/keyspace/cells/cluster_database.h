@@ -32,7 +32,6 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     void add_event(std::string_view key, std::string_view event) override;
     void note_dropped_field(std::string_view name) override;
     void note_changed_field(std::string_view name) override;
-    void count_expired() override;
     bool has_log() const override;
     bool is_followed() const override;
     void note_for_replicas(std::span<const std::string_view> words) override;
