@@ -29,7 +29,7 @@ class CommandOrder : public ClusterModesFixture {
     }
     int64_t time_us(unsigned machine, const Lines& lines) {
         const int64_t begun_us = cluster_.events.now_us();
-        EXPECT_THAT(pipeline(machine, lines), testing::Not(testing::HasSubstr("-")));
+        EXPECT_THAT("\n" + pipeline(machine, lines), testing::Not(testing::HasSubstr("\n-")));
         return cluster_.events.now_us() - begun_us;
     }
     void delay_all_links(int64_t us) {
@@ -170,7 +170,7 @@ TEST_P(CommandOrder, IsThatOfOneServer) {
     expect_bulk_loads_to_stay_parallel();
     ASSERT_EQ(pipeline(a_, {"XGROUP CREATE {t}s g $ MKSTREAM"}), "+OK\r\n");
     for (const unsigned waiting : {a_, b_})
-        for (const unsigned pushing : {a_, c_}) expect_waiter_first(waiting, pushing);
+        for (const unsigned pushing : {a_, b_, c_}) expect_waiter_first(waiting, pushing);
     expect_pusher_not_to_see_reserved_element();
     expect_arrival_order();
     expect_idle_consumers_not_to_throttle_pushes();

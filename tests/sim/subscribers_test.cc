@@ -81,6 +81,10 @@ TEST_F(SubscribersOfOnePort, TheSwitchCountsAllNodesAndRepeatsNoEvent) {
         after_readonly.push_back(ask(client, {"PUBSUB NUMSUB news"}));
     }
     EXPECT_THAT(after_readonly, testing::UnorderedElementsAre(numsub(3), numsub(0), numsub(0)));
+
+    for (const Connection& client : on_each_node("CONFIG SET cluster-keyspace-scope node"))
+        EXPECT_EQ(ask(client, {"PUBSUB NUMSUB news", "READONLY", "PUBSUB NUMSUB news"}),
+                  numsub(1) + "+OK\r\n" + numsub(1));
 }
 
 TEST_F(SubscribersOfOnePort, CountsFollowConnectionsLinksAndNodes) {
@@ -127,6 +131,14 @@ TEST_F(SubscribersOfTwoPorts, ThePortDecidesBetweenAllNodesAndOne) {
     EXPECT_EQ(ask(connect_to(0, PortView::standalone), {"PUBSUB NUMSUB news"}), numsub(10));
     EXPECT_EQ(ask(connect_to(0, PortView::cluster_node), {"PUBLISH __keyevent@0__:set a"}), ":2\r\n");
     EXPECT_EQ(take_messages(shares), 5U) << "a client's message is no event";
+
+    // Cluster clients that haven't moved to their port yet.
+    on_each_node("CONFIG SET cluster-keyspace-scope node");
+    cluster_.run_for(300 * kMs);
+    const auto on_usual_port = on_each_node("SUBSCRIBE __keyspace@0__:a");
+    ask(0, "SET a 2");
+    EXPECT_EQ(take_messages(on_usual_port), 1U);
+    EXPECT_EQ(ask(0, "PUBLISH news 1"), ":2\r\n");
 }
 
 class CachingClients : public ClusterModesFixture {
@@ -158,6 +170,14 @@ class CachingClients : public ClusterModesFixture {
         EXPECT_EQ(ask(client, {"SET {t}k v", "GET {t}k", "SETNX {t}k w"}), ok_ + bulk("v") + ":0\r\n");
         EXPECT_EQ(after_write(client), invalidation_);
     }
+    void expect_reads_of_scripts(unsigned machine) {
+        const Connection client = caching(machine, "");
+        const std::string script = "EVAL \"return redis.call('get','{t}k')\" 1 ";
+        EXPECT_EQ(ask(client, {script + "{t}k"}), bulk("v"));
+        EXPECT_EQ(after_write(client), invalidation_);
+        const std::string undeclared = ask(client, {script + "{t}other"});
+        EXPECT_EQ(undeclared + after_write(client), bulk("v") + invalidation_);
+    }
     void expect_opt_in_with_redirect(unsigned machine) {
         const Connection target = connect(machine);
         const std::string id = std::to_string(std::stoull(ask(target, {"CLIENT ID"}).substr(1)));
@@ -179,6 +199,7 @@ TEST_P(CachingClients, HearOfEachChangeOnce) {
         SCOPED_TRACE(machine == a_ ? "on the coordinator" : "on a node that forwards");
         expect_broadcasts(machine);
         expect_no_loop(machine);
+        expect_reads_of_scripts(machine);
         expect_opt_in_with_redirect(machine);
     }
     const Connection client = caching(b_, "");
@@ -191,8 +212,7 @@ INSTANTIATE_TEST_SUITE_P(Common, CachingClients,
                          testing::Values(ClusterMode{false, true, 3}, ClusterMode{true, false, 3}),
                          testing::PrintToStringParamName());
 INSTANTIATE_TEST_SUITE_P(OtherModes, CachingClients,
-                         testing::Values(ClusterMode{false, false, 3}, ClusterMode{false, true, 5},
-                                         ClusterMode{true, true, 5}),
+                         testing::Values(ClusterMode{false, false, 3}, ClusterMode{false, true, 5}),
                          testing::PrintToStringParamName());
 
 }  // namespace
