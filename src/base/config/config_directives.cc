@@ -53,7 +53,9 @@ constexpr Choice kAclPubsub[] = {{"allchannels"}, {"resetchannels"}};
 constexpr Choice kSanitize[] = {{"no"}, {"yes"}, {"clients"}};
 constexpr Choice kDisklessLoad[] = {{"disabled"}, {"on-empty-db"}, {"swapdb"}, {"flushdb"}};
 constexpr Choice kPropagationErrors[] = {{"ignore"}, {"panic"}, {"panic-on-replicas"}};
-constexpr Choice kEndpointTypes[] = {{"ip"}, {"hostname"}, {"unknown-endpoint"}};
+constexpr Choice kEndpointTypes[] = {{"ip", static_cast<int>(EndpointType::ip)},
+                                     {"hostname", static_cast<int>(EndpointType::hostname)},
+                                     {"unknown-endpoint", static_cast<int>(EndpointType::unknown)}};
 
 constexpr Directive row(Kind kind, std::string_view name, std::string_view by_default) {
     Directive directive;
