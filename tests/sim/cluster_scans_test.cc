@@ -111,6 +111,12 @@ TEST_F(ClusterScans, ASlotIsReturnedWholeWhereAPositionWouldNotDo) {
     step(scan, 20);
     EXPECT_EQ(scan.largest_page, 400U);
 
+    ClusterCore& holder = core(holder_of_tag());
+    auto same_tags = std::make_shared<Topology>(*holder.topology());
+    same_tags->peers.front().actor = holder.actor ^ ScanCursor::kReplicaTags;
+    holder.publish(std::move(same_tags));
+    EXPECT_EQ(scan_all(20).largest_page, 400U);
+
     // After its restart the node can't know whether the other member is of an older release.
     cluster_.run_for(2 * kS);
     for (const unsigned machine : {0U, 1U}) cluster_.crash(machine);

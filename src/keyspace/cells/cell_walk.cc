@@ -1,6 +1,7 @@
 #include "keyspace/cells/cell_walk.h"
 
-#include "base/hashing/hash.h"
+#include <algorithm>
+
 #include "cluster/wire/slots.h"
 #include "engine/index/hash_index.h"
 #include "keyspace/cells/cell_store.h"
@@ -8,6 +9,22 @@
 #include "keyspace/keyspace.h"
 
 namespace torc {
+namespace {
+
+uint64_t scan_tag_of(ActorId actor) {
+    return actor % ScanCursor::kReplicaTags;
+}
+
+/// False if another node would misread this node's positions, or has positions that look like them.
+bool may_use_scan_positions(const ClusterCore& cluster, const Topology& topology) {
+    const auto has_same_tag = [&](const Peer& peer) {
+        return scan_tag_of(peer.actor) == scan_tag_of(cluster.actor);
+    };
+    return cluster.scans_within_slots.load(std::memory_order_relaxed) &&
+           std::ranges::none_of(topology.peers, has_same_tag);
+}
+
+}  // namespace
 
 uint64_t CellWalk::keys_in(ShardId shard) const {
     const int64_t keys = run_.cells->cluster().cells[shard].by_db.keys(db_);
@@ -95,12 +112,12 @@ std::optional<ScanCursor> CellWalk::step_from(ScanCursor at, const Visit& visit)
     };
     const ShardId shard = shard_of(at.slot);
     if (!lock(shard)) return std::nullopt;
-    const uint64_t replica = hash64("scan order", run_.store.hash_seed()) % ScanCursor::kReplicaTags;
+    const uint64_t replica = scan_tag_of(run_.cells->cluster().actor);
     const bool restarts = at.position != 0 && at.replica != replica;
     // Replicas that are asked in turn would restart a slot for ever. Smaller steps may also repeat a key,
     // which KEYS must not.
     if ((restarts && at.is_restarted) || !run_.walk.listed_pattern.empty() ||
-        !run_.cells->cluster().scans_within_slots.load(std::memory_order_relaxed)) {
+        !may_use_scan_positions(run_.cells->cluster(), *run_.topology)) {
         visit_slot(at.slot, visit);
         return start_of(at.slot + 1U);
     }
