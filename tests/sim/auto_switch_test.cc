@@ -65,6 +65,19 @@ TEST_F(AutoSwitch, NoKeylessCommandLeavesAScriptHalfDone) {
     for (const std::string& key : keys) EXPECT_EQ(call(0, "GET " + key, 100 * kMs), "$1\r\n1\r\n");
 }
 
+TEST_F(AutoSwitch, AScriptSwitchesBeforeItIsTooLargeToUndo) {
+    const std::string declared = keys_of({1}, 1).front(), undeclared = keys_of({2}, 1).front();
+    ASSERT_EQ(call(1, "CONFIG SET max-reply-size 64mb", 10 * kMs), "+OK\r\n");
+    EXPECT_EQ(call(1,
+                   "EVAL \"redis.call('incr', KEYS[1]) local text = string.rep('x', 2^20) "
+                   "for i = 1, 65 do redis.pcall('publish', 'news', text) end "
+                   "return redis.call('incr', ARGV[1])\" 1 " +
+                       declared + " " + undeclared,
+                   2 * kS),
+              ":1\r\n");
+    EXPECT_EQ(call(0, "GET " + declared, 100 * kMs), "$1\r\n1\r\n");
+}
+
 TEST_F(AutoSwitch, AMinorityChangesNothing) {
     const std::string declared = keys_of({0}, 1).front();
     cluster_.freeze(1);

@@ -39,8 +39,8 @@ bool CellUndo::note(std::string_view name, int64_t now_ms) {
     const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
     const Record* const old = record_of(key);
     const std::string_view cell = old == nullptr ? std::string_view() : old->value();
+    if (bytes_ + name.size() + cell.size() > max_bytes_) return false;
     bytes_ += name.size() + cell.size();
-    if (bytes_ > max_bytes_) return false;
     PageSnapshot* const snapshot =
         is_paged_cell(cell) ? &cells_.cluster().snapshots->open(key.shard(), cell, now_ms) : nullptr;
     earlier_.emplace(name, Earlier{key.shard(), std::string(cell), snapshot});

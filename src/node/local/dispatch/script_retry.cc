@@ -37,9 +37,8 @@ bool hold_message(WorkerCore& worker, ClientCore& client, const CommandSpec& spe
     return true;
 }
 
-/// Returns false if the command can't be taken back.
+/// Returns false beyond CellUndo::max_bytes().
 bool note_keys(WorkerCore& worker, const ClientState& client, const CommandSpec& spec, Args args) {
-    if (is_irreversible(spec)) return false;
     if (!has_effects(spec)) return true;
     std::vector<KeyPosition> keys;
     if (!find_keys(spec, args, keys)) return true;  // the command reports the error, and changes nothing
@@ -93,10 +92,13 @@ void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSp
 
 bool note_inner_command(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
     if (!worker.run.cells->undo.is_recording() || runs_lua(spec)) return false;
-    if ((spec.flags & kPublishes) != 0) {
-        if (hold_message(worker, client, spec, args)) return true;
-    } else if (note_keys(worker, *client.state, spec, args)) {
-        return false;
+    if (!is_irreversible(spec)) {
+        const bool publishes = (spec.flags & kPublishes) != 0;
+        if (publishes ? hold_message(worker, client, spec, args)
+                      : note_keys(worker, *client.state, spec, args))
+            return publishes;
+        // The record is full, so a later key of another slot would leave the script half done.
+        if (can_take_back_script(worker)) throw ScriptRunsAgain{};
     }
     keep_script(worker, client);
     return false;

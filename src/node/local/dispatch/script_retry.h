@@ -15,7 +15,7 @@ struct ClientState;
 struct CommandSpec;
 struct WorkerCore;
 
-/// Thrown when such a script has ended, outside of Lua. Only the dispatcher catches it.
+/// Makes the dispatcher take the command back. It must not pass through Lua.
 struct ScriptRunsAgain {};
 
 /// True for commands that can be neither taken back nor repeated, such as FLUSHALL and CONFIG SET. Those that
@@ -27,7 +27,8 @@ bool has_irreversible_script(const ClientState& client);
 /// Starts recording the command's changes, if it may have to be taken back.
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
 /// Records the keys that a command of the script or transaction is about to change. A command with effects
-/// that can't be taken back, such as FUNCTION LOAD, ends the recording.
+/// that can't be taken back, such as FUNCTION LOAD, ends the recording. Throws ScriptRunsAgain if the
+/// record is full.
 ///
 /// Returns true for a PUBLISH that is held back until the script ends. It has its reply, and must not be run.
 bool note_inner_command(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args);

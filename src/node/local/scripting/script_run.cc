@@ -190,6 +190,7 @@ std::string ScriptRun::refuse_other_slots(std::string_view why) {
     if (cluster.may_switch()) {
         node_.cluster->switch_request.make("script");
         runs_again_ = can_take_back_script(client_.worker);
+        if (!runs_again_) return fmt::format("{}. The script's earlier writes could not be undone", why);
     }
     return fmt::format("{}. {}", why, cluster.several_slots_remedy());
 }
@@ -222,7 +223,12 @@ void ScriptRun::run_command(std::span<const std::string_view> words, int protoco
     const int own_protocol = client_.reply.protocol();
     client_.reply.set_protocol(protocol);
     const ScriptScope scope;
-    run_inside(client_.worker, client_, *spec, words);
+    try {
+        run_inside(client_.worker, client_, *spec, words);
+    } catch (const ScriptRunsAgain&) {
+        runs_again_ = true;
+        writer.error(kRunsAgain);
+    }
     client_.reply.set_protocol(own_protocol);
     reply.append(client_.output.view().substr(mark));
     client_.reply.rewind(mark);
