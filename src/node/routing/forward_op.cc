@@ -225,6 +225,7 @@ bool ForwardOp::on_peer_lost(NodeId peer) {
 bool ForwardOp::on_tick(int64_t now_ms) {
     // Nobody waits any more, and it may be for ever (WAIT).
     if (!request_.write && request_.has_lost_client()) return true;
+    if (request_.has_firm_deadline && now_ms >= request_.deadline_ms) return on_deadline();
     if (retry_at_ms_ != 0) return now_ms >= retry_at_ms_ && retry();
     if (!merge_.empty()) {
         if (now_ms >= merge_arrived_ms_ + kFinishAfterMs || is_target_replaced()) begin_finishing();

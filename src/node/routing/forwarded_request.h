@@ -71,6 +71,7 @@ struct ForwardedRequest {
     int attempts = 0;
     /// An earlier attempt of a write was never answered, so no reply may say that it wasn't applied.
     bool maybe_applied = false;
+    bool has_firm_deadline = false;  // a read that doesn't wait longer for a busy node
 
     /// Null if no client waits for the reply.
     ClientCore* client() const { return origin == nullptr ? nullptr : origin->client(); }

@@ -174,7 +174,10 @@ Routed KeylessRouter::route_key_counts(const RouteInput& in) {
         return Routed::here;
     const std::string_view words[] = {in.spec().name, "keyspace", kInfoOfShare};
     std::vector<ForwardedRequest> parts = requests_for(shares, words);
-    for (ForwardedRequest& part : parts) part.deadline_ms = peers_.clock.now_ms() + kTimeoutMs;
+    for (ForwardedRequest& part : parts) {
+        part.deadline_ms = peers_.clock.now_ms() + kTimeoutMs;
+        part.has_firm_deadline = true;
+    }
     parts.insert(parts.begin(), read_request(in.args, 0, self));
     return gather(in, std::move(parts));
 }

@@ -107,6 +107,15 @@ class TwoPorts(unittest.TestCase):
     def test_one_coordinator_and_a_spare(self):
         self.check(4, "--cluster-coordinators", "one")
 
+    def test_info_does_not_wait_for_a_busy_node(self):
+        self.form(2, "--replication-factor", "1", "--io-threads", "1", "--busy-reply-threshold", "500")
+        busy, idle = self.cluster.nodes
+        with Client(("127.0.0.1", busy.port), 60) as script, Client(("127.0.0.1", idle.port), 30) as probe:
+            script.send([("EVAL", "while true do end", 0)])
+            wait_for("the script runs", lambda: str(ask(busy.port, "PING")).startswith("BUSY"))
+            self.assertIn(b"# Keyspace", probe.call("INFO"))
+            self.assertEqual(busy.call("SCRIPT", "KILL"), b"OK")
+
     def test_an_announced_port(self):
         self.form(2, "--cluster-announce-client-port", "7")
         self.assertEqual(re.findall(rb":(\d+)@", ask(self.ports[0], "CLUSTER", "NODES")), [b"7", b"7"])
