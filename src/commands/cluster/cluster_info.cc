@@ -58,7 +58,7 @@ std::vector<const ClusterNode*> replicas_in(const ClusterPicture& picture) {
     return replicas;
 }
 
-void write_replicas(const ClusterView* view, int64_t now_ms, InfoText& out) {
+void write_replicas(const ClusterView* view, PortView port_view, int64_t now_ms, InfoText& out) {
     if (view == nullptr) return out.field("connected_slaves", 0);
     const ClusterPicture picture = view->picture();
     const auto replicas = replicas_in(picture);
@@ -68,7 +68,7 @@ void write_replicas(const ClusterView* view, int64_t now_ms, InfoText& out) {
         const int64_t lag_s =
             node.last_heard_ms == 0 ? 0 : std::max<int64_t>(now_ms - node.last_heard_ms, 0) / 1000;
         out.field(fmt::format("slave{}", i), "ip={},port={},state=online,offset={},lag={}", node.client.host,
-                  node.client.port, kClusterReplicationOffset, lag_s);
+                  port_in_view(node, port_view), kClusterReplicationOffset, lag_s);
     }
 }
 

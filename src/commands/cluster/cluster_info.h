@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "commands/client_state.h"
 #include "commands/cluster/cluster_map.h"
 #include "commands/cluster_view.h"
 #include "commands/server/info_text.h"
@@ -14,10 +15,16 @@ namespace torc {
 /// replica for empty, and doesn't read from it.
 inline constexpr int64_t kClusterReplicationOffset = 1;
 
+/// The port on which the node gives this view.
+inline uint16_t port_in_view(const ClusterNode& node, PortView view) {
+    const bool is_second = view == PortView::cluster_node && node.cluster_client_port != 0;
+    return is_second ? node.cluster_client_port : node.client.port;
+}
+
 /// The other live owners of this node's shards: what others call its replicas.
 std::vector<const ClusterNode*> replicas_in(const ClusterPicture& picture);
 /// INFO's connected_slaves and its slaveN lines: the other live owners of this node's shards. Null: none.
-void write_replicas(const ClusterView* view, int64_t now_ms, InfoText& out);
+void write_replicas(const ClusterView* view, PortView port_view, int64_t now_ms, InfoText& out);
 
 /// The fields that Redis' CLUSTER INFO has.
 void write_cluster_state(const ClusterMap& map, bool has_quorum, const ClusterFigures& figures, InfoText& out);

@@ -21,7 +21,7 @@ namespace torc {
 namespace {
 
 uint16_t mapped_port(const ClusterNode& node) {
-    return node.cluster_client_port != 0 ? node.cluster_client_port : node.client.port;
+    return port_in_view(node, PortView::cluster_node);
 }
 
 /// [host, port, id, its other names]: one node of a range in CLUSTER SLOTS.

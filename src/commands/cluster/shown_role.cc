@@ -6,7 +6,7 @@
 
 namespace torc {
 
-std::optional<FollowFacts> shown_primary(NodeView& node) {
+std::optional<FollowFacts> shown_primary(NodeView& node, PortView view) {
     if (node.cluster() == nullptr || node.config().text("sentinel-port") == "0") return std::nullopt;
     if (node.following().facts().follows()) return std::nullopt;
     const ClusterPicture picture = node.cluster()->picture();
@@ -16,7 +16,7 @@ std::optional<FollowFacts> shown_primary(NodeView& node) {
     if (primary == nullptr || primary->id == picture.self) return std::nullopt;
     FollowFacts facts;
     facts.host = named_host(*primary, names_nodes_by_hostname(node.config()));
-    facts.port = primary->client.port;
+    facts.port = port_in_view(*primary, view);
     facts.stage = has_quorum ? FollowFacts::Stage::connected : FollowFacts::Stage::connect;
     facts.offset = kClusterReplicationOffset;
     facts.heard_ms = facts.down_since_ms = primary->last_heard_ms;

@@ -7,6 +7,7 @@
 
 #include <optional>
 
+#include "commands/client_state.h"
 #include "commands/following.h"
 #include "commands/node_view.h"
 
@@ -14,6 +15,6 @@ namespace torc {
 
 /// The primary that this node shows itself as a replica of. Its link is down while this node reaches no
 /// quorum. Nothing for the primary, without a cluster or a `sentinel-port`, and during REPLICAOF.
-std::optional<FollowFacts> shown_primary(NodeView& node);
+std::optional<FollowFacts> shown_primary(NodeView& node, PortView view);
 
 }  // namespace torc

@@ -108,7 +108,7 @@ void hello(Call& call) {
     reply.bulk("mode");
     reply.bulk(reports_cluster_mode(call) ? "cluster" : "standalone");
     reply.bulk("role");
-    reply.bulk(shown_primary(call.node) ? "replica" : "master");
+    reply.bulk(shown_primary(call.node, call.client.port_view) ? "replica" : "master");
     reply.bulk("modules");
     reply.array(0);
 }

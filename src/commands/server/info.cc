@@ -322,7 +322,7 @@ void replication(const InfoSource& from, InfoText& out) {
         !followed.follows() && !followers.stream.empty() && from.node.cluster() == nullptr;
     const std::string& history = has_own_stream ? followers.stream : followed.history;
     out.section("Replication");
-    const std::optional<FollowFacts> primary = shown_primary(from.node);
+    const std::optional<FollowFacts> primary = shown_primary(from.node, from.call.client.port_view);
     out.field("role", followed.follows() || primary ? "slave" : "master");
     if (followed.follows()) write_source(from, followed, from.node.config().live.replica_read_only.load(), out);
     if (primary) {
@@ -330,7 +330,7 @@ void replication(const InfoSource& from, InfoText& out) {
         out.field("master_in_cluster", 1);
     }
     if (from.node.cluster() != nullptr) {
-        write_replicas(primary ? nullptr : from.node.cluster(), from.now_ms, out);
+        write_replicas(primary ? nullptr : from.node.cluster(), from.call.client.port_view, from.now_ms, out);
         write_redis_replicas(followers, out);
     } else {
         write_followers(followers, out);

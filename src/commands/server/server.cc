@@ -99,7 +99,7 @@ void role_of_follower(Call& call, const FollowFacts& facts) {
 
 void role(Call& call) {
     if (const FollowFacts facts = call.node.following().facts(); facts.follows()) return role_of_follower(call, facts);
-    if (const auto primary = shown_primary(call.node)) return role_of_follower(call, *primary);
+    if (const auto primary = shown_primary(call.node, call.client.port_view)) return role_of_follower(call, *primary);
     const Followers* const followers = call.node.followers();
     if (followers != nullptr && call.node.cluster() == nullptr) return role_of_followed(call, followers->facts());
     call.reply.array(3);
@@ -112,7 +112,7 @@ void role(Call& call) {
     for (const ClusterNode* replica : replicas) {
         call.reply.array(3);
         call.reply.bulk(replica->client.host);
-        call.reply.bulk_integer(replica->client.port);
+        call.reply.bulk_integer(port_in_view(*replica, call.client.port_view));
         call.reply.bulk_integer(0);
     }
 }

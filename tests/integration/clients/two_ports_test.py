@@ -55,6 +55,8 @@ class TwoPorts(unittest.TestCase):
         # A busy machine may make a node suspect another for a moment, and their shares then overlap.
         wait_for("the shares add up", self.shares_add_up)
         wait_for("the backup has each key once", lambda: self.backed_up_keys() == KEYS)
+        self.check_replica_ports(self.ports)
+        self.check_replica_ports([node.port for node in self.cluster.nodes])
         self.check_redirects()
         for port in (self.cluster.nodes[1].port, self.ports[1]):
             self.check_tool(port)
@@ -82,6 +84,12 @@ class TwoPorts(unittest.TestCase):
     def backed_up_keys(self):
         self.run_program("redis-cli", "--cluster", "backup", f"127.0.0.1:{self.ports[0]}", ".")
         return self.keys_in_files("redis-node-*.rdb")
+
+    def check_replica_ports(self, ports):
+        def are_named(named):
+            return named and {int(port) for port in named} <= set(ports)
+        wait_for("ROLE's ports", lambda: are_named([replica[1] for replica in ask(ports[0], "ROLE")[2]]))
+        wait_for("INFO's ports", lambda: are_named(re.findall(rb",port=(\d+)", ask(ports[0], "INFO", "replication"))))
 
     def check_redirects(self):
         for kind, host in (("ip", "127.0.0.1"), ("hostname", "localhost"), ("unknown-endpoint", "")):
