@@ -23,10 +23,12 @@ namespace torc {
 /// The bits of a request for a trace.
 enum TraceFlag : uint8_t {
     kTraced = 1,
-    kTraceForMonitor = 2,   // with the words of each inner command
-    kTraceFastCommands = 4  // with `slow` records below CommandTrace::kFastUs, too
+    kTraceForMonitor = 2,      // with the words of each inner command
+    kTraceFastCommands = 4,    // with `slow` records below CommandTrace::kFastUs, too
+    kTraceOfStandalone = 8,    // the client has PortView::standalone
+    kTraceOfClusterNode = 16,  // the client has PortView::cluster_node
 };
-inline constexpr uint8_t kAllTraceFlags = 7;
+inline constexpr uint8_t kAllTraceFlags = 31;
 
 struct TraceTotals {
     uint64_t ns = 0, hits = 0, misses = 0;

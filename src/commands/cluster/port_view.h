@@ -25,8 +25,8 @@ inline PortView view_of_client(const ClientState& client) {
     return client.name == kToolClientName ? PortView::mixed : client.port_view;
 }
 
-/// True if INFO and HELLO of a cluster node report a standalone server. Forwarded commands come by no port,
-/// and are answered as on the usual one, since it is mostly plain clients whose commands are forwarded.
+/// True if INFO and HELLO of a cluster node report a standalone server. A command that came by no port,
+/// such as a part of an INFO that asks several nodes, is answered as on the usual one.
 inline bool reports_standalone(const ClientState& client, const LiveSettings& live) {
     return (client.port_view == PortView::mixed ? usual_port_view(live) : view_of_client(client)) ==
            PortView::standalone;

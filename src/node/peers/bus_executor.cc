@@ -18,6 +18,13 @@ std::unique_ptr<ClientState> internal_state() {
     return state;
 }
 
+/// A script or transaction sees what its client's port shows. TORC.ON shows the node as it is.
+PortView view_of_forwarded(const CommandSpec* spec, uint8_t trace_flags) {
+    if (spec == nullptr || (spec->flags & kRunsCommands) == 0) return PortView::mixed;
+    if ((trace_flags & kTraceOfStandalone) != 0) return PortView::standalone;
+    return (trace_flags & kTraceOfClusterNode) != 0 ? PortView::cluster_node : PortView::mixed;
+}
+
 }  // namespace
 
 BusExecutor::BusExecutor(WorkerCore& worker)
@@ -121,6 +128,7 @@ bool BusExecutor::start(const CommandSpec* spec, const std::vector<std::string_v
         prepare_as(worker_, command, *spec);
     else
         prepare(worker_, state, command);
+    state.port_view = view_of_forwarded(command.spec, settings.trace.flags);
     const size_t mark = client_->output.size();
     const bool go_on = client_->run_one(command);
     release_batch(worker_);

@@ -69,6 +69,10 @@ class TwoPorts(unittest.TestCase):
         self.assertIn(b"cluster_enabled:0", node.call("EVAL", "return redis.call('INFO', 'cluster')", 1, "k"))
         for command in ("CLUSTER NODES", "READONLY", "CLUSTERSCAN 0-{a}-0"):
             self.assertRaisesRegex(ErrorReply, "cluster support disabled", node.call, *command.split())
+        self.assertRaisesRegex(ErrorReply, "cluster support disabled",
+                               node.call, "EVAL", "return redis.call('CLUSTER', 'MYID')", 1, "k")
+        member = ask(self.ports[0], "CLUSTER", "MYID")
+        self.assertEqual(node.call("TORC.ON", member, "CLUSTER", "MYID"), member)
         self.assertEqual(node.call("SET", KEYS[0], 1), b"OK")
         wait_for("INFO counts all keys", lambda: node.info("default").get("db0", "").startswith("keys=300,"))
         wait_for("one call scans all keys", lambda: sorted(node.call("SCAN", 0, "COUNT", 1000)[1]) == KEYS)
@@ -123,6 +127,11 @@ class TwoPorts(unittest.TestCase):
             wait_for("the script runs", lambda: str(ask(busy.port, "PING")).startswith("BUSY"))
             self.assertIn(b"# Keyspace", probe.call("INFO"))
             self.assertEqual(busy.call("SCRIPT", "KILL"), b"OK")
+
+    def test_a_forwarded_script_sees_the_cluster_port(self):
+        self.form(2)
+        for port in self.ports:
+            self.assertIn(b"cluster_enabled:1", ask(port, "EVAL", "return redis.call('INFO', 'cluster')", 1, "k"))
 
     def test_an_announced_port(self):
         self.form(2, "--cluster-announce-client-port", "7")

@@ -7,7 +7,7 @@ namespace torc {
 namespace {
 
 enum HeadFlag : uint8_t { kHeadConfirmed = 1, kHeadVoid = 2 };
-constexpr unsigned kHeadTraceShift = 5;  // the three highest bits are the TraceFlags
+constexpr unsigned kHeadTraceShift = 3;  // the five highest bits are the TraceFlags
 enum BodyFlag : uint8_t {
     kBodyResp3 = 1,
     kBodyWrites = 2,

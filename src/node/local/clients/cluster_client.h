@@ -84,8 +84,8 @@ struct ForwardSource {
 
     /// Set in `op` if the sender relays the command for a third node. The bit lies in OpTable's part number.
     static constexpr uint64_t kRelayBit = 1;
-    /// The three highest bits of that number are the TraceFlags.
-    static constexpr unsigned kTraceShift = 5;
+    /// The five highest bits of that number are the TraceFlags.
+    static constexpr unsigned kTraceShift = 3;
 };
 
 /// The connection for which an executor runs a command.

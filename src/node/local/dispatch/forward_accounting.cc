@@ -64,6 +64,8 @@ TraceRoute trace_route_of(const ClientCore& client) {
     TraceRoute route{kTraced, 0, client.cluster.routed_reply, client.replies};
     if (client.worker.node.monitors.any()) route.flags |= kTraceForMonitor;
     if (slow_us >= 0 && slow_us < CommandTrace::kFastUs) route.flags |= kTraceFastCommands;
+    if (client.state->port_view == PortView::standalone) route.flags |= kTraceOfStandalone;
+    if (client.state->port_view == PortView::cluster_node) route.flags |= kTraceOfClusterNode;
     return route;
 }
 
