@@ -98,6 +98,7 @@ bool note_inner_command(WorkerCore& worker, ClientCore& client, const CommandSpe
                       : note_keys(worker, *client.state, spec, args))
             return publishes;
         // The record is full, so a later key of another slot would leave the script half done.
+        if (!client.cluster.attempt.is_behind) worker.node.cluster->switch_request.make("script");
         if (can_take_back_script(worker)) throw ScriptRunsAgain{};
     }
     keep_script(worker, client);
