@@ -124,7 +124,7 @@ class TwoPorts(unittest.TestCase):
         busy, idle = self.cluster.nodes
         with Client(("127.0.0.1", busy.port), 60) as script, Client(("127.0.0.1", idle.port), 30) as probe:
             script.send([("EVAL", "while true do end", 0)])
-            wait_for("the script runs", lambda: str(ask(busy.port, "PING")).startswith("BUSY"))
+            wait_for("the script runs", lambda: str(ask(self.ports[0], "DBSIZE")).startswith("BUSY"))
             self.assertIn(b"# Keyspace", probe.call("INFO"))
             self.assertEqual(busy.call("SCRIPT", "KILL"), b"OK")
 
