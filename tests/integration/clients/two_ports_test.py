@@ -55,6 +55,8 @@ class TwoPorts(unittest.TestCase):
         # A busy machine may make a node suspect another for a moment, and their shares then overlap.
         wait_for("the shares add up", self.shares_add_up)
         wait_for("the backup has each key once", lambda: self.backed_up_keys() == KEYS)
+        self.check_replica_ports(self.ports)
+        self.check_replica_ports([node.port for node in self.cluster.nodes])
         self.check_redirects()
         for port in (self.cluster.nodes[1].port, self.ports[1]):
             self.check_tool(port)
@@ -67,6 +69,10 @@ class TwoPorts(unittest.TestCase):
         self.assertIn(b"cluster_enabled:0", node.call("EVAL", "return redis.call('INFO', 'cluster')", 1, "k"))
         for command in ("CLUSTER NODES", "READONLY", "CLUSTERSCAN 0-{a}-0"):
             self.assertRaisesRegex(ErrorReply, "cluster support disabled", node.call, *command.split())
+        self.assertRaisesRegex(ErrorReply, "cluster support disabled",
+                               node.call, "EVAL", "return redis.call('CLUSTER', 'MYID')", 1, "k")
+        member = ask(self.ports[0], "CLUSTER", "MYID")
+        self.assertEqual(node.call("TORC.ON", member, "CLUSTER", "MYID"), member)
         self.assertEqual(node.call("SET", KEYS[0], 1), b"OK")
         wait_for("INFO counts all keys", lambda: node.info("default").get("db0", "").startswith("keys=300,"))
         wait_for("one call scans all keys", lambda: sorted(node.call("SCAN", 0, "COUNT", 1000)[1]) == KEYS)
@@ -82,6 +88,12 @@ class TwoPorts(unittest.TestCase):
     def backed_up_keys(self):
         self.run_program("redis-cli", "--cluster", "backup", f"127.0.0.1:{self.ports[0]}", ".")
         return self.keys_in_files("redis-node-*.rdb")
+
+    def check_replica_ports(self, ports):
+        def are_named(named):
+            return named and {int(port) for port in named} <= set(ports)
+        wait_for("ROLE's ports", lambda: are_named([replica[1] for replica in ask(ports[0], "ROLE")[2]]))
+        wait_for("INFO's ports", lambda: are_named(re.findall(rb",port=(\d+)", ask(ports[0], "INFO", "replication"))))
 
     def check_redirects(self):
         for kind, host in (("ip", "127.0.0.1"), ("hostname", "localhost"), ("unknown-endpoint", "")):
@@ -106,6 +118,20 @@ class TwoPorts(unittest.TestCase):
 
     def test_one_coordinator_and_a_spare(self):
         self.check(4, "--cluster-coordinators", "one")
+
+    def test_info_does_not_wait_for_a_busy_node(self):
+        self.form(2, "--replication-factor", "1", "--io-threads", "1", "--busy-reply-threshold", "500")
+        busy, idle = self.cluster.nodes
+        with Client(("127.0.0.1", busy.port), 60) as script, Client(("127.0.0.1", idle.port), 30) as probe:
+            script.send([("EVAL", "while true do end", 0)])
+            wait_for("the script runs", lambda: str(ask(self.ports[0], "DBSIZE")).startswith("BUSY"))
+            self.assertIn(b"# Keyspace", probe.call("INFO"))
+            self.assertEqual(busy.call("SCRIPT", "KILL"), b"OK")
+
+    def test_a_forwarded_script_sees_the_cluster_port(self):
+        self.form(2)
+        for port in self.ports:
+            self.assertIn(b"cluster_enabled:1", ask(port, "EVAL", "return redis.call('INFO', 'cluster')", 1, "k"))
 
     def test_an_announced_port(self):
         self.form(2, "--cluster-announce-client-port", "7")
