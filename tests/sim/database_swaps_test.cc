@@ -60,14 +60,17 @@ TEST_P(DatabaseSwaps, AFlushIsNotTornAndALateNodeUsesNoOldNumbers) {
 }
 
 TEST_P(DatabaseSwaps, ACrashAbortsASwapAndARestartKeepsOne) {
-    const Reply aborted = send(b_, 1, "SWAPDB 0 1");
+    const Reply outcome = send(b_, 1, "SWAPDB 0 1");
     ASSERT_TRUE(run_until(kS, [&] { return ring(b_).next_swap.has_value(); }));
     cluster_.crash(c_);
     EXPECT_EQ(ask(b_, "GET {t}k"), bulk("zero"));
-    EXPECT_THAT(*aborted, testing::StartsWith("-ERR Nothing was changed"));
     ASSERT_TRUE(cluster_.start(c_));
     cluster_.run_for(3 * kS);
-    ASSERT_EQ(ask(b_, "SWAPDB 0 1"), "+OK\r\n");
+    // If the abort came before the request had seen its swap begin, it has waited and tried again.
+    if (*outcome != "+OK\r\n") {
+        EXPECT_THAT(*outcome, testing::StartsWith("-ERR Nothing was changed"));
+        ASSERT_EQ(ask(b_, "SWAPDB 0 1"), "+OK\r\n");
+    }
     cluster_.crash(a_);
     ASSERT_TRUE(cluster_.start(a_));
     cluster_.run_for(3 * kS);

@@ -42,8 +42,7 @@ std::string obstacle_of_swaps(const AdmissionTerms& terms, uint16_t bus_version,
         return "it runs a release that doesn't support SWAPDB";
     if (!terms.has_own_keys || terms.databases == ring.databases) return {};
     return "SWAPDB has numbered the cluster's databases differently from those of its own keys. Start it "
-           "with an "
-           "empty directory, and import the keys";
+           "with an empty directory, and import the keys";
 }
 
 }  // namespace
@@ -383,7 +382,8 @@ void RingJoiner::on_recall(NodeId from, uint64_t their_cluster, uint64_t bus_por
     if (ring.cluster_id == 0 || ring.cluster_id == their_cluster || bus_port != state_.settings.bus.port)
         return;
     // Other keys, such as those of a backup, may have been deleted in that cluster.
-    const bool may_bring_keys = state_.now_ms() < recall_with_keys_until_ms_ && !theirs.has_linearizable_ring;
+    const bool may_bring_keys =
+        state_.now_ms() < recall_with_keys_until_ms_ && keys_can_merge(terms_for(from), theirs);
     if (ring.members.size() == 1 && (may_bring_keys || !terms_for(from).has_own_keys))
         return leave_ring_for(from, their_cluster);
     state_.keeper.note_once(
