@@ -7,16 +7,16 @@
 namespace torc {
 namespace {
 
-/// Returns the owners that stop keeping the shard's keys with so many copies. Returns none if each new
+/// Returns the holders that stop keeping the shard's keys with so many copies. Returns none if each new
 /// majority still overlaps each old one.
-std::vector<NodeId> demoted_owners(const RingTable& before, const RingTable& after, ShardId shard,
-                                   Copies copies) {
+std::vector<NodeId> demoted_owners(const RingTable& before, std::span<const NodeId> holders,
+                                   const RingTable& after, ShardId shard, Copies copies) {
     std::vector<NodeId> demoted;
     size_t replicas = 0;
-    for (const NodeId id : before.owners(shard)) {
-        if (before.rank(id, shard) >= copies) continue;
+    for (const NodeId id : holders) {
+        if (before.rank(holders, id) >= copies) continue;
         ++replicas;
-        if (after.rank(id, shard) >= copies) demoted.push_back(id);
+        if (after.rank(after.owners(shard), id) >= copies) demoted.push_back(id);
     }
     const size_t overlap = 2 * (replicas / 2 + 1) - replicas;
     if (demoted.size() < overlap) demoted.clear();
@@ -33,11 +33,15 @@ std::string HandoffTracker::report(const RingTable& ring, const ShardSet& unfini
 }
 
 void HandoffTracker::on_ring(const RingTable& before, const RingTable& after, const KeyPlacement& placement) {
-    // A move has copied the keys by the time it ends.
-    for (ShardId shard = 0; shard < kShards && !before.state().move; ++shard)
+    // A move has copied the keys by the time it ends. A switch may come during it, or be adopted with its
+    // end.
+    const bool has_moved = before.state().move && before.state().tokens != after.state().tokens;
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        const auto holders = has_moved ? before.next_owners(shard) : before.owners(shard);
         for (const auto& kind : placement.kinds())
-            for (const NodeId id : demoted_owners(before, after, shard, kind->copies))
+            for (const NodeId id : demoted_owners(before, holders, after, shard, kind->copies))
                 add(id, kind->copies, shard);
+    }
     release_if([&](const FormerReplica& former, ShardId shard) {
         return placement.kind(former.copies) == nullptr || !after.owns(former.node, shard) ||
                after.rank(after.owners(shard), former.node) < former.copies;

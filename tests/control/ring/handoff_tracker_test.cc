@@ -54,6 +54,23 @@ TEST_F(Handoffs, SwitchingBackAwaitsTheCoordinatorInstead) {
     EXPECT_TRUE(awaited_from(coordinator).any());
 }
 
+TEST_F(Handoffs, AMoveNeedsNoHandoffAndHidesNoSwitch) {
+    const RingState two = force_remove(spread.state(), 3).value();
+    const RingTable moving(begin_join(two, {4, "", "", 4}).value());
+    for (RingState next : {moving.state(), finish_move(moving.state()).value(), two}) {
+        const RingTable unswitched(next);
+        tracker = {};
+        tracker.on_ring(moving, unswitched, placement);
+        EXPECT_TRUE(tracker.former_replicas().empty());
+        next.coordinators = Coordinators::one;
+        tracker.on_ring(moving, RingTable(next), placement);
+        for (ShardId shard = 0; shard < kShards; ++shard) {
+            const NodeId holder = unswitched.owners(shard)[0];
+            ASSERT_EQ(awaited_from(holder)[shard], holder != unswitched.owners(0)[0]) << shard;
+        }
+    }
+}
+
 TEST_F(Handoffs, ARemovedNodeIsNotAwaited) {
     tracker.on_ring(united, RingTable(force_remove(united.state(), second).value()), placement);
     EXPECT_TRUE(awaited_from(second).none());
