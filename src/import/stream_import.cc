@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdlib>
+#include <set>
 
 #include "base/text/ascii.h"
 #include "base/time.h"
@@ -37,6 +38,10 @@ bool has_missed_its_key(const std::vector<std::string>& words, std::string_view 
     if (word_is(words[0], "hpexpireat") || word_is(words[0], "hpersist")) return reply.contains(":-2");
     return reply == ":0\r\n" &&
            (word_is(words[0], "pexpireat") || word_is(words[0], "persist") || word_is(words[0], "copy"));
+}
+
+bool is_flush_command(const StreamImport::Command& command) {
+    return word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb");
 }
 
 /// Returns the destination database of MOVE or COPY, or else the command's own.
@@ -83,10 +88,13 @@ Result<void> StreamImport::take(Command command) {
     const bool is_expiring = touches_expiring(command);
     const int64_t ends_ms = expiry_set_by(command.words);
     if (ends_ms != 0) track_expiry({command.db, command.words[1]}, ends_ms);
-    if (command.end <= unsure_until_ || is_expiring || touches_expiring(command) || touches_copies(command)) {
+    const bool drops_copies = command.end <= last_copied_ && is_flush_command(command);
+    if (command.end <= unsure_until_ || is_expiring || touches_expiring(command) || touches_copies(command) ||
+        drops_copies) {
         if (auto flushed = flush(); !flushed) return flushed;
         return copy_keys_of(command);
     }
+    if (word_is(command.words[0], "swapdb") && command.words.size() == 3) return swap_databases(command);
     if (command.db != db_) {
         if (auto flushed = flush(); !flushed) return flushed;
         db_ = command.db;
@@ -113,6 +121,25 @@ Result<void> StreamImport::flush() {
         if (!has_failed && !touches_copies(batch[i])) continue;
         if (auto copied = copy_keys_of(batch[i]); !copied) return copied;
     }
+    return {};
+}
+
+/// A copy that the source made after its swap is now in the wrong database, so both are copied again.
+Result<void> StreamImport::swap_databases(const Command& command) {
+    if (auto flushed = flush(); !flushed) return flushed;
+    batch_.push_back(command);
+    if (auto flushed = flush(); !flushed) return flushed;
+    const auto first = static_cast<unsigned>(std::atoll(command.words[1].c_str()));
+    const auto second = static_cast<unsigned>(std::atoll(command.words[2].c_str()));
+    const auto swapped = [&](const Key& key) {
+        return Key{key.first == first ? second : key.first == second ? first : key.first, key.second};
+    };
+    for (const auto& [key, at_ms] : std::exchange(expiring_, {})) expiring_[swapped(key)] = at_ms;
+    std::set<Key> misplaced;
+    for (const auto& [key, offset] : copied_)
+        if (offset >= command.end && swapped(key) != key) misplaced.insert({key, swapped(key)});
+    for (const Key& key : misplaced)
+        if (auto copied = copy(key, command.end); !copied) return copied;
     return {};
 }
 
@@ -179,8 +206,7 @@ Result<void> StreamImport::repeat_keyless(const Command& command) {
     if (drops_slots(words) && reply->starts_with('-'))
         return start_over("dropped slots, which the target refuses");
     if (reply->starts_with('-')) leave_out(command.words[0], reply_tree(*reply).text);
-    const bool drops_keys = word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb");
-    if (!drops_keys) return {};
+    if (!is_flush_command(command)) return {};
     for (const auto& [key, offset] : std::map(copied_))
         if (offset >= command.end)
             if (auto copied = copy(key, command.end); !copied) return copied;

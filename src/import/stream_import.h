@@ -74,6 +74,7 @@ class StreamImport {
     bool touches_expiring(const Command& command) const;
     void track_expiry(const Key& key, int64_t at_ms);
     Result<void> copy_keys_of(const Command& command);
+    Result<void> swap_databases(const Command& command);
     Result<void> repeat_keyless(const Command& command);
     Result<ReplyTree> read_from_source(const Key& key);
     Result<void> copy(const Key& key, int64_t end);
