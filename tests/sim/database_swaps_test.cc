@@ -15,25 +15,30 @@ class DatabaseSwaps : public ClusterModesFixture {
 
 TEST_P(DatabaseSwaps, EveryKindOfClientFollowsItsNumber) {
     ask(connect(a_), {"SELECT 1", "RPUSH {t}q 1 2", "CONFIG SET notify-keyspace-events K$"});
-    const Connection waiters[] = {connect(a_), connect(b_)}, watcher = connect(c_), cache = connect(c_),
+    const Connection waiters[] = {connect(b_), connect(a_)}, watcher = connect(c_), cache = connect(c_),
                      listener = connect(a_);
-    for (const Connection& waiter : waiters) write(waiter, {"BLPOP {t}q 0"});
+    for (const Connection& waiter : waiters) {
+        write(waiter, {"BLPOP {t}q 0"});
+        cluster_.run_for(50 * kMs);
+    }
     ask(watcher, {"WATCH {t}k"});
     ask(cache, {"HELLO 3", "CLIENT TRACKING ON", "GET {t}k"});
     ask(listener, {"SUBSCRIBE __keyspace@0__:{t}k"});
 
     ASSERT_EQ(ask(b_, "SWAPDB 0 1"), "+OK\r\n");
-    for (const Connection& waiter : waiters) EXPECT_THAT(read(waiter), testing::HasSubstr("{t}q"));
+    // At the linearizable level, the new term has a new queue.
+    EXPECT_THAT(read(waiters[0]), testing::HasSubstr(GetParam().is_linearizable ? "{t}q" : bulk("1")));
+    EXPECT_THAT(read(waiters[1]), testing::HasSubstr("{t}q"));
     EXPECT_THAT(read(cache), testing::HasSubstr("invalidate"));
     EXPECT_THAT(ask(watcher, {"MULTI", "GET {t}k", "EXEC"}), testing::EndsWith("*-1\r\n"));
 
     ask(watcher, {"WATCH {t}k"});
-    write(waiters[1], {"BLPOP {t}q 0"});
+    write(waiters[0], {"BLPOP {t}q 0"});
     EXPECT_EQ(ask(c_, "APPEND {t}k !"), ":4\r\n");
     EXPECT_THAT(read(listener), testing::HasSubstr("append"));
     EXPECT_THAT(ask(watcher, {"MULTI", "GET {t}k", "EXEC"}), testing::EndsWith("*-1\r\n"));
     ask(c_, "RPUSH {t}q 3 4");
-    EXPECT_THAT(read(waiters[1]), testing::EndsWith(bulk("3")));
+    EXPECT_THAT(read(waiters[0]), testing::EndsWith(bulk("3")));
     EXPECT_THAT(ask(a_, "INFO keyspace"), testing::HasSubstr("db0:keys=2"));
 
     // Two swaps at once are two swaps.

@@ -1,7 +1,8 @@
 #include "node/peers/ring_adoption.h"
 
 #include <algorithm>
-#include <functional>
+#include <map>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -15,16 +16,33 @@ namespace torc {
 namespace {
 
 /// Commands on linearizable keys need no call, because each new ring ends their leader's term.
-void reroute_waits_if(WorkerCore& worker, const std::function<bool(const KeyWait&)>& is_affected) {
+void reroute_waits_in(WorkerCore& worker, const ShardSet& lost) {
+    const auto is_lost = [&](const std::string& key) { return lost[shard_of(key_slot(key))]; };
     std::vector<KeyWait*> waits;
     for (const ClientCore* const client : worker.clients)
-        if (client->key_wait != nullptr && !client->cluster.entry.is_set() && is_affected(*client->key_wait))
+        if (client->key_wait != nullptr && !client->cluster.entry.is_set() &&
+            std::ranges::any_of(client->key_wait->keys, is_lost))
             waits.push_back(client->key_wait.get());
     std::ranges::sort(waits, {}, &KeyWait::ticket);
     for (KeyWait* const wait : waits) worker.node.key_waits.call(*wait);
 }
 
-void renumber_databases(WorkerCore& worker, const DatabaseNumbers& after) {
+/// Their reservations make the waiters run in order, and before the commands that the swap has paused. So
+/// the first thread with the new ring must call the waiters of all threads.
+void call_waiters_of_database(NodeCore& node, const RingTable& ring, DbId db) {
+    constexpr int64_t kSwapReservationNs = 500'000'000;
+    std::map<uint64_t, std::shared_ptr<KeyWait>> by_ticket;
+    for (const std::string& key : node.key_waits.keys_of(db)) {
+        if (ring.level_of(key) != KeyLevel::leaderless) continue;
+        for (std::shared_ptr<KeyWait>& wait : node.key_waits.firsts(db, key))
+            for (; wait != nullptr; wait = node.key_waits.next(key, *wait)) by_ticket[wait->ticket] = wait;
+    }
+    const int64_t until_ns = node.environment.clock.monotonic_ns() + kSwapReservationNs;
+    for (const auto& [ticket, wait] : by_ticket) node.key_waits.call(*wait, until_ns);
+}
+
+void renumber_databases(WorkerCore& worker, const RingTable& ring) {
+    const DatabaseNumbers& after = ring.state().databases;
     const DatabaseNumbers before = std::exchange(worker.run.databases, after);
     const auto is_swapped = [&](DbId db) { return before.stored(db) != after.stored(db); };
     for (ClientCore* const client : worker.clients) {
@@ -33,18 +51,18 @@ void renumber_databases(WorkerCore& worker, const DatabaseNumbers& after) {
         if (watch != nullptr && std::ranges::any_of(watch->keys, is_swapped, &WatchState::Key::db))
             watch->dirty = true;
     }
-    reroute_waits_if(worker, [&](const KeyWait& wait) { return is_swapped(wait.db); });
+    for (size_t db = 0; db < DatabaseNumbers::kCount; ++db)
+        if (is_swapped(static_cast<DbId>(db)))
+            call_waiters_of_database(worker.node, ring, static_cast<DbId>(db));
     if (worker.index == 0) worker.node.tracking.invalidate_all();
 }
 
 }  // namespace
 
 void adopt_ring(WorkerCore& worker, const RingTable& before, const RingTable& after) {
-    if (worker.run.databases != after.state().databases) renumber_databases(worker, after.state().databases);
+    if (worker.run.databases != after.state().databases) renumber_databases(worker, after);
     const NodeId self = worker.node.cluster->self;
-    const ShardSet lost = before.owned(self) & ~after.owned(self);
-    const auto is_lost = [&](const std::string& key) { return lost[shard_of(key_slot(key))]; };
-    reroute_waits_if(worker, [&](const KeyWait& wait) { return std::ranges::any_of(wait.keys, is_lost); });
+    reroute_waits_in(worker, before.owned(self) & ~after.owned(self));
 }
 
 }  // namespace torc
