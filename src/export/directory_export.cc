@@ -8,6 +8,7 @@
 #include "cluster/paxos/cluster_file.h"
 #include "engine/format/manifest.h"
 #include "engine/store.h"
+#include "export/cluster_data.h"
 #include "export/function_file.h"
 #include "export/snapshot.h"
 #include "keyspace/page_snapshots.h"
@@ -17,11 +18,14 @@ namespace {
 
 constexpr unsigned kBucketsAtOnce = 4096;
 
+std::unexpected<Error> refuse_cluster_node(const std::string& directory) {
+    return fail(
+        ErrorKind::refused,
+        fmt::format("{}: it belongs to a cluster node, which holds only a part of the keys", directory));
+}
+
 Result<unsigned> databases_of(Disk& disk, const std::string& directory) {
-    if (disk.exists(fmt::format("{}/{}", directory, kNodeFileName)))
-        return fail(
-            ErrorKind::refused,
-            fmt::format("{}: it belongs to a cluster node, which holds only a part of the keys", directory));
+    if (disk.exists(fmt::format("{}/{}", directory, kNodeFileName))) return refuse_cluster_node(directory);
     const auto manifest = load_manifest(disk, directory);
     if (!manifest) return fail(manifest.error());
     return static_cast<unsigned>(std::max<size_t>(manifest->databases.size(), 1));
@@ -42,6 +46,7 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     const auto store = Store::open(disk, system_clock(), options);
     if (!store) return fail(store.error());
     if (const auto loaded = (*store)->load(); !loaded) return fail(loaded.error());
+    if (holds_only_cells(**store, *databases)) return refuse_cluster_node(directory);
 
     const int64_t now_ms = system_clock().wall_ms();
     out.begin(now_ms);

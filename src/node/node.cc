@@ -17,8 +17,8 @@
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
 #include "engine/format/manifest.h"
-#include "engine/key_cursor.h"
 #include "engine/log/segment_set_writer.h"
+#include "export/cluster_data.h"
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
@@ -139,25 +139,6 @@ void notify_log_progress(std::mutex& mutex, const std::vector<WorkerCore*>& work
         if (worker->waiting_count.load(std::memory_order_relaxed) != 0 &&
             !worker->progress_posted.exchange(true))
             worker->host.post([worker] { worker->release_waiting(); });
-}
-
-/// A cluster node's backup has no identity file, but all its records are cells in database 0. Earlier releases
-/// opened it on a single server, whose clients may have added keys. Such a directory must still open.
-bool holds_only_cells(Store& store, unsigned databases) {
-    for (unsigned db = 1; db < databases; ++db)
-        if (store.db_size(static_cast<DbId>(db)) != 0) return false;
-    bool has_cell = false, has_other = false;
-    const auto note_type = [&](const WalkedKey& key) {
-        if (key.has_name()) (key.type == ValueType::cell ? has_cell : has_other) = true;
-    };
-    const KeyCursor cursor(store);
-    for (ShardId shard = 0; shard < kShards; ++shard) {
-        const std::lock_guard guard(store.shard_lock(shard));
-        // One draw recognizes a single server's directory.
-        if (!cursor.walk_random(shard, 0, note_type) || has_other) return false;
-        if (has_cell && (!cursor.walk_shard(shard, note_type) || has_other)) return false;
-    }
-    return has_cell;
 }
 
 Result<void> refuse_cluster_data(const std::string& directory) {

@@ -263,6 +263,9 @@ class Data(DatabaseTest):
         for number, node in enumerate(nodes, 1):
             node.call("SAVE")
             shutil.copytree(glob.glob(f"{node.directory}/backups/*")[0], f"{self.root}/copy{number}")
+        with self.assertRaises(subprocess.CalledProcessError) as refusal:
+            torc("export", "--from", glob.glob(f"{nodes[0].directory}/backups/*")[0], f"{self.root}/part.rdb")
+        self.assertIn(b"belongs to a cluster node", refusal.exception.stderr)
         copy = Cluster(SERVER, self.root, PATIENT, "copy")
         self.addCleanup(copy.stop)
         self.assertEqual(contents(copy.form(2).nodes[1]), expected)
