@@ -97,6 +97,7 @@ class LinearizableTrial {
                     .datacenters = setup_.datacenters,
                     .guests = true,
                     .changes_coordinators = setup_.regroups,
+                    .changes_factor = options.seed % 11 == 7,
                     .pace = setup_.pace},
                    rng_.next()),
           single_faults_(cluster_, rng_.next()),

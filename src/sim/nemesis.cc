@@ -39,9 +39,10 @@ bool needs_new_id(const SimMachine& machine) {
 }  // namespace
 
 Nemesis::Nemesis(SimCluster& cluster, uint64_t& calm, const Options& options, uint64_t seed)
-    : cluster_(cluster), calm_(calm), options_(options), rng_(seed) {}
+    : cluster_(cluster), calm_(calm), options_(options), rng_(seed), factor_rng_(~seed) {}
 
 void Nemesis::step() {
+    if (options_.changes_factor && !options_.only_deaths) change_factor();
     if (options_.more) step_more();
     const int64_t now = cluster_.events.now_us();
     if (next_us_ == 0) next_us_ = now + between_us(500 * kMs, 2 * kSecond) / options_.pace;
@@ -376,6 +377,20 @@ void Nemesis::change_coordinators() {
         calm_ = 0;
         return;
     }
+}
+
+/// The change can begin only while all members are in sync. Other faults then strike during the move.
+void Nemesis::change_factor() {
+    if (!quiet_ || !factor_rng_.one_in(5)) return;
+    const std::vector<unsigned> ring = members();
+    if (ring.empty()) return;
+    SimProcess& process = *cluster_.machine(ring[factor_rng_.below(ring.size())]).process;
+    const uint32_t present = process.cluster().topology()->ring->state().replication_factor;
+    const auto factor = static_cast<uint32_t>(3 + (present + 1 + factor_rng_.below(2)) % 3);
+    cluster_.say(fmt::format("changing the replication factor from {} to {}", present, factor));
+    process.control().level_changes().add({.kind = LevelChange::Kind::set_factor, .replication_factor = factor});
+    quiet_ = false;
+    calm_ = 0;
 }
 
 /// Ends what an operator began: a drained node is stopped, and nodes that aren't in the ring are forgotten.

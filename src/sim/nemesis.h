@@ -33,6 +33,7 @@ class Nemesis {
         unsigned datacenters = 1;  // with two there's no calm: each has its own coordinators
         bool guests = false;       // some pauses go by unnoticed
         bool changes_coordinators = false;  // from one to all, and back
+        bool changes_factor = false;        // between 3 and 5 copies
         bool early_reaping = false;         // the faults of step_reaping() too
         int64_t pace = 1;                   // divides the length of faults and the time between them
     };
@@ -71,6 +72,7 @@ class Nemesis {
     void join();
     void drain();
     void change_coordinators();
+    void change_factor();
     void replace();
     void replace(unsigned old, const std::vector<unsigned>& ring);
     void copy_directory();
@@ -125,7 +127,7 @@ class Nemesis {
     SimCluster& cluster_;
     uint64_t& calm_;
     Options options_;
-    Rng rng_;
+    Rng rng_, factor_rng_;
     std::vector<Fault> faults_;
     uint64_t calms_ = 1;
     int64_t next_us_ = 0, next_more_us_ = 0, next_change_us_ = 0;

@@ -224,7 +224,9 @@ bool SimCluster::is_quiet(std::string* why) {
             state.epoch != ring->epoch())
             return no(fmt::format("machine {} has epoch {}, another has {}", machine->index, state.epoch,
                                   ring->epoch()));
-        if (state.move) return no("a ring change is in progress");
+        const auto asked = machine->process->control().level_changes().current();
+        if (state.move || (asked && asked->kind == LevelChange::Kind::set_factor))
+            return no("a ring change is in progress");
         if (state.member(machine->id) == nullptr)
             return no(fmt::format("machine {} is not in the ring", machine->index));
         for (const auto& other : machines_) {

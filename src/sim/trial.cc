@@ -88,6 +88,7 @@ class Trial {
                     .datacenters = extras_.datacenters,
                     .guests = extras_.threads > 1,
                     .changes_coordinators = extras_.workload.mixes_slots,
+                    .changes_factor = !options.plain && options.seed % 11 == 7,
                     .early_reaping = extras_.early_reaping},
                    rng_.next()),
           observer_(cluster_, always_sync_, only_deaths_ && extras_.datacenters == 1) {
