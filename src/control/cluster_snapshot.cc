@@ -94,6 +94,11 @@ ClusterMove SnapshotMaker::move_progress(const RingTable& table) const {
         const bool self = member.id == cluster_.self;
         const Member* known = self ? nullptr : state_.membership.find(member.id);
         const ShardSet unsettled = known == nullptr ? ShardSet() : shard_set_of(known->facts.unsettled);
+        if (table.state().changes_factor()) {  // the shards that it keeps are compared too
+            const auto kept = static_cast<unsigned>((table.owned(member.id) & table.next_owned(member.id)).count());
+            move.shards_total += kept;
+            if (ring_move.is_joint || reports_.has_reached(table.state(), member.id, SwitchStage::ready)) move.shards_done += kept;
+        }
         for (const ShardId shard : table.gained(member.id)) {
             ++move.shards_total;
             if (self) {

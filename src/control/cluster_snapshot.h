@@ -10,6 +10,7 @@
 
 #include "commands/cluster_view.h"
 #include "control/levels/leader_reach.h"
+#include "control/levels/step_reports.h"
 #include "control/primary_choice.h"
 #include "control/readiness.h"
 
@@ -35,8 +36,8 @@ struct ClusterSnapshot {
 class SnapshotMaker {
   public:
     SnapshotMaker(const ClusterCore& cluster, const ControlState& state, const RingJoiner& joiner,
-                  const RelayTable& relays)
-        : cluster_(cluster), state_(state), joiner_(joiner), relays_(relays) {}
+                  const StepReports& reports, const RelayTable& relays)
+        : cluster_(cluster), state_(state), joiner_(joiner), reports_(reports), relays_(relays) {}
 
     Readiness& readiness() { return readiness_; }
     void refresh(int64_t clock_skew_ms, bool is_draining);
@@ -50,6 +51,7 @@ class SnapshotMaker {
     const ClusterCore& cluster_;
     const ControlState& state_;
     const RingJoiner& joiner_;
+    const StepReports& reports_;
     const RelayTable& relays_;
     Readiness readiness_;
     PrimaryChoice primary_choice_;

@@ -134,7 +134,7 @@ class ControlPlane final : public BusControl, public BusUser {
                            pump();
                        }};
     RingDriver driver_{cluster_, state_};
-    SnapshotMaker snapshots_{cluster_, state_, joiner_, relays()};
+    SnapshotMaker snapshots_{cluster_, state_, joiner_, driver_.step_reports(), relays()};
     ClockSync clock_sync_{state_.clock, cluster_.self};
     TakeOver take_over_{cluster_};
     StepDown step_down_{cluster_, *state_.settings.level_host,

@@ -230,6 +230,9 @@ TEST_F(LevelPlanes, AFactorFallsOnlyWhenEveryRemainingOwnerHasCompared) {
     host(2).comparison->shards_left = 0;
     run_ms(3000);
     EXPECT_EQ(ring(1).replication_factor, 3U);
+    const ClusterMove move = nodes_.at(1).plane->snapshot()->picture.move.value();
+    EXPECT_EQ(move.shards_total, 2U * kShards);
+    EXPECT_EQ(move.shards_total - move.shards_done, RingTable(ring(1)).next_owned(2).count());
     host(2).comparison->shards_left = 0;
     run_ms(1000);
     EXPECT_EQ(ring(1).replication_factor, 2U);

@@ -68,11 +68,14 @@ ShardSet StepReports::ready_groups(const RingState& ring) const {
     return groups;
 }
 
+bool StepReports::has_reached(const RingState& ring, NodeId member, SwitchStage stage) const {
+    const StepReport* const report = find(ring, member);
+    return report != nullptr && report->stage >= stage;
+}
+
 NodeId StepReports::member_before(const RingState& ring, SwitchStage stage) const {
-    for (const RingMember& member : ring.members) {
-        const StepReport* const report = find(ring, member.id);
-        if (report == nullptr || report->stage < stage) return member.id;
-    }
+    for (const RingMember& member : ring.members)
+        if (!has_reached(ring, member.id, stage)) return member.id;
     return 0;
 }
 

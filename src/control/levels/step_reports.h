@@ -48,6 +48,7 @@ class StepReports {
 
     // ---- These count only the reports made under `ring`.
     ShardSet ready_groups(const RingState& ring) const;
+    bool has_reached(const RingState& ring, NodeId member, SwitchStage stage) const;
     /// The first member that hasn't reached the stage; 0 if all have.
     NodeId member_before(const RingState& ring, SwitchStage stage) const;
     /// A clause that names a member and its failure; empty if there is none.

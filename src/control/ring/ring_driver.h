@@ -27,6 +27,7 @@ class RingDriver {
     void on_step_report(NodeId from, std::string_view payload) {
         step_reports_.on_message(state_.ring(), from, payload);
     }
+    const StepReports& step_reports() const { return step_reports_; }
 
     void drain() { draining_ = true; }
     void set_coordinators(Coordinators coordinators);
