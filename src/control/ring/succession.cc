@@ -80,8 +80,7 @@ std::vector<NodeId> succeeded_nodes(const ControlState& state) {
         if (known->liveness != Liveness::down || ring.member(facts.id) != nullptr) continue;
         // The node may be a member of a newer ring, or of the other side of a fork.
         if (facts.ring_epoch >= ring.epoch || std::ranges::binary_search(ring.barred, facts.id)) continue;
-        if (facts.cluster_id == ring.cluster_id && state.is_alive(member_in_place_of(facts, state)))
-            nodes.push_back(facts.id);
+        if (state.is_alive(member_in_place_of(facts, state))) nodes.push_back(facts.id);
     }
     return nodes;
 }

@@ -29,7 +29,7 @@ NodeId predecessor_of(const MemberFacts& node, const ControlState& state, const 
 /// Says why that member can't be replaced yet; empty if it can.
 std::string obstacle_to_succession(NodeId predecessor, const ControlState& state, const ClusterCore& cluster);
 
-/// Returns the former members that are down, and whose address or host name a member has taken over.
+/// Returns the non-members that are down, and whose address or host name a live member has.
 std::vector<NodeId> succeeded_nodes(const ControlState& state);
 
 }  // namespace torc
