@@ -383,8 +383,9 @@ void RingJoiner::on_recall(NodeId from, uint64_t their_cluster, uint64_t bus_por
     if (ring.cluster_id == 0 || ring.cluster_id == their_cluster || bus_port != state_.settings.bus.port)
         return;
     // Other keys, such as those of a backup, may have been deleted in that cluster.
-    const bool may_bring_keys = state_.now_ms() < recall_with_keys_until_ms_ && !theirs.has_linearizable_ring;
-    if (ring.members.size() == 1 && (may_bring_keys || !terms_for(from).has_own_keys))
+    const AdmissionTerms ours = terms_for(from);
+    const bool is_new = !ours.has_own_keys || state_.now_ms() < recall_with_keys_until_ms_;
+    if (ring.members.size() == 1 && is_new && keys_can_merge(ours, theirs))
         return leave_ring_for(from, their_cluster);
     state_.keeper.note_once(
         fmt::format("This node has the address of a member of cluster {:016x}, but serves a cluster of its "
