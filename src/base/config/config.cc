@@ -268,7 +268,11 @@ Result<void> Config::rewrite(const std::string& users) {
         [&](const Directive& directive) {
             return directive.name == "user" ? users : impl_->value(directive);
         },
-        default_of);
+        [this](const Directive& directive) {
+            // Its default depends on the data directory, so a chosen value always gets a line.
+            const bool needs_line = directive.name == "early-reaping" && was_given(directive.name);
+            return needs_line ? std::string() : default_of(directive);
+        });
     const auto written = replace_settings_file(impl_->file_path, fresh, config_has_secrets(fresh));
     if (!written) return failed(written.error());
     return {};

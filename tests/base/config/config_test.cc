@@ -453,6 +453,17 @@ TEST_F(ConfigFileTest, RewriteKeepsCommentsAndOrder) {
     EXPECT_EQ(again.get({"*"}), config.get({"*"}));
 }
 
+TEST_F(ConfigFileTest, RewriteKeepsAutoReapingOnAnUpgradedNode) {
+    const std::string path = write("torc.conf", "");
+    Config config, restarted;
+    ASSERT_TRUE(config.load({path}));
+    config.note("early-reaping", "no");
+    ASSERT_TRUE(config.set({{"early-reaping", "auto"}}));
+    ASSERT_TRUE(config.rewrite(""));
+    ASSERT_TRUE(restarted.load({path}));
+    EXPECT_TRUE(restarted.was_given("early-reaping"));
+}
+
 TEST(ConfigTest, RewriteNeedsAFile) {
     Config config;
     EXPECT_EQ(config.rewrite("").error().message, "ERR The server is running without a config file");
