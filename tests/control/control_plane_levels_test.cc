@@ -260,6 +260,30 @@ TEST_F(LevelPlanes, AnOlderMemberGetsNoRingThatItCannotRead) {
     EXPECT_THAT(outcome_after(25), HasSubstr(node_name(3) + " has to be upgraded"));
 }
 
+TEST_F(LevelPlanes, OlderMembersAreNotAskedToReplaceTheOnlyCopy) {
+    old_ = {1, 2};
+    old_version_ = 9;
+    add(1, {}, 1), add(2, {1}), add(3, {1});
+    run_ms(10'000);
+    kill(3);
+    add(1003, {1});
+    run_ms(12'000);
+    EXPECT_NE(ring(1).member(3), nullptr);
+    EXPECT_TRUE(!ring(1).move || ring(1).move->replaced == 0);
+    EXPECT_NE(ring(1).member(1003), nullptr);
+}
+
+TEST_F(LevelPlanes, AnUpgradedMemberGivesAnEmptyNodeItsPlace) {
+    old_ = {1};
+    old_version_ = 9;
+    form(3);
+    kill(3);
+    add(1003, {1});
+    run_ms(12'000);
+    EXPECT_EQ(ring(1).member(3), nullptr);
+    EXPECT_NE(ring(1).member(1003), nullptr);
+}
+
 TEST_F(LevelPlanes, AfterASwapNeitherAnOlderNodeNorOneWithKeysCanJoin) {
     form(1);
     ask(1, {.kind = Kind::swap_databases, .second_db = 1});

@@ -114,7 +114,8 @@ class Planes : public testing::Test {
         one.plane->start(*one.dialer, one.host);
         one.plane->set_ready();
     }
-    static Endpoint endpoint(NodeId id) { return {"10.0.0." + std::to_string(id), 17000}; }
+    /// Node 1003 has the address of node 3.
+    static Endpoint endpoint(NodeId id) { return {"10.0.0." + std::to_string(id % 1000), 17000}; }
 
     void connect() {
         for (const auto& [from, to] : std::exchange(wanted_, {})) {

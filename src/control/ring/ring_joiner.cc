@@ -21,7 +21,7 @@ constexpr int64_t kRefusalLastsMs = 5000;
 constexpr uint64_t kSeeksBeforeWarning = 10, kSeeksPerWarning = 120;
 constexpr int64_t kMeetMs = 30'000, kMeetAgainMs = 1000;
 constexpr size_t kMaxMeetings = 256;
-constexpr uint16_t kBusVersionComeBack = 8, kBusVersionSuccession = 10;
+constexpr uint16_t kBusVersionSuccession = 10;
 /// For this long, an empty founder's new keys are taken for writes that were meant for its former cluster.
 constexpr int64_t kRecallWithKeysMs = 30'000;
 
@@ -321,6 +321,8 @@ void RingJoiner::seek_ring() {
                 "TORC.RING CREATE to one node, or start one node without cluster-seeds");
         return;
     }
+    std::ranges::stable_partition(
+        asked, [this](NodeId id) { return state_.links.version(id) >= kBusVersionSuccession; });
     // One after the other, so that they don't propose against each other; and not the same one for ever,
     // which may be outside the ring itself: drained, or removed.
     NodeId to = asked[seeks_++ / kSeeksOfOne % asked.size()];
@@ -331,17 +333,13 @@ void RingJoiner::seek_ring() {
 }
 
 void RingJoiner::ask_to_join(NodeId to) {
-    const uint16_t version = state_.links.version(to);
-    // An older member doesn't look for this node's predecessor, so the request names it.
-    if (state_.settings.replaces == 0 && version >= kBusVersionComeBack && version < kBusVersionSuccession) {
-        const Member* latest = nullptr;
-        for (const Member* member : state_.membership.members())
-            if (have_same_address(member->facts, state_.membership.self()) &&
-                (latest == nullptr || member->facts.ring_epoch > latest->facts.ring_epoch))
-                latest = member;
-        if (latest != nullptr && latest->liveness < Liveness::down) return;
-        if (latest != nullptr) return send_request(to, RequestKind::come_back, latest->facts.id);
-    }
+    // An older member would admit this node beside its predecessor, so a newer one gets time to answer.
+    const auto is_predecessor = [this](const Member* member) {
+        return have_same_address(member->facts, state_.membership.self());
+    };
+    if (state_.settings.replaces == 0 && state_.links.version(to) < kBusVersionSuccession &&
+        seeks_ < kSeeksOfOne / 2 && std::ranges::any_of(state_.membership.members(), is_predecessor))
+        return;
     const RequestKind kind = state_.settings.replaces != 0 ? RequestKind::replace : RequestKind::join;
     send_request(to, state_.settings.comes_back ? RequestKind::come_back : kind, state_.settings.replaces);
 }
