@@ -37,12 +37,13 @@ class SuccessionFixture : public ClusterModesFixture {
             EXPECT_TRUE(await([&] { return core(machine).topology()->peers.size() + 1 == cluster_.size(); }));
     }
     const ShardCells& cells(unsigned machine) { return core(machine).cells[shard_of(key_slot("t"))]; }
-    void take_snapshot(unsigned machine) {
+    void take_snapshot(unsigned machine, bool has_identity = true) {
         Disk& disk = *cluster_.machine(machine).disk;
         ASSERT_TRUE(disk.make_directory("/snapshot"));
         const auto names = disk.list("/data");
         for (const std::string& name : names.value())
-            if (const auto bytes = read_file(disk, "/data/" + name))
+            if (const auto bytes = read_file(disk, "/data/" + name);
+                bytes && (has_identity || !name.starts_with("cluster-")))
                 (void)replace_file(disk, "/snapshot/" + name, *bytes);
     }
     void lower_threshold() {
@@ -118,6 +119,7 @@ class EmptyFounder : public SuccessionFixture {
 };
 
 TEST_P(EmptyFounder, BringsItsFirstWritesAlong) {
+    delete_and_purge();
     write_in_isolation();
     cluster_.net.heal();
     await_whole_ring();
@@ -175,6 +177,16 @@ TEST_P(AutoReaping, LeavesTheDirectoriesOfTwoSuchMembersAlone) {
     restart_on(2, "/data");
     restart_on(1, "/snapshot");
     EXPECT_EQ(await_exit(1), kRestartExitCode);
+}
+
+TEST_P(AutoReaping, RefusesABackupInThePlaceOfAMember) {
+    cluster_.run_for(kS);
+    take_snapshot(1, false);
+    delete_and_purge();
+    restart_on(1, "/snapshot");
+    cluster_.run_for(10 * kS);
+    EXPECT_THAT(node(1).control->status().last, testing::HasSubstr("an empty directory"));
+    EXPECT_EQ(ask(0, "EXISTS {t}gone"), ":0\r\n");
 }
 
 INSTANTIATE_TEST_SUITE_P(Common, AutoReaping, testing::Values(ClusterMode{false, true, 3}),

@@ -8,6 +8,7 @@
 #include "cluster/wire/wire.h"
 #include "control/levels/joint_move.h"
 #include "control/ring/succession.h"
+#include "keyspace/cluster_state/reaping_rounds.h"
 
 namespace torc {
 namespace {
@@ -175,7 +176,8 @@ void RingJoiner::on_request(NodeId from, std::string_view payload) {
             step.kind = replaces ? RingStep::Kind::replace : RingStep::Kind::join;
             step.member = member;
             step.node = node;
-            return on_join_request(std::move(step), terms);
+            return on_join_request(std::move(step), terms,
+                                   kind == static_cast<uint8_t>(RequestKind::come_back));
         }
     }
 }
@@ -222,7 +224,7 @@ void RingJoiner::leave_ring_for(NodeId peer, uint64_t their_cluster) {
     next_seek_ms_ = 0;
 }
 
-void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
+void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms, bool started_empty) {
     const RingState& ring = state_.ring();
     const NodeId joiner = step.member.id;
     if (ring.cluster_id == 0 || ring.member(joiner) != nullptr || ring.move || ring.is_switching() ||
@@ -245,6 +247,10 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
         step.node = predecessor;
         obstacle = obstacle_to_succession(predecessor, state_, cluster_);
     }
+    if (step.kind == RingStep::Kind::replace && terms.has_own_keys && !started_empty &&
+        cluster_.rounds->is_automatic() && cluster_.rounds->fence() != 0)
+        obstacle =
+            "its data could bring deleted keys back. To replace a member, start it with an empty directory";
     if (!obstacle.empty()) {
         state_.keeper.note_once(fmt::format("Node {} can't join: {}", node_name(joiner), obstacle));
         return state_.links.send(joiner, ControlFrame::join_refusal, obstacle);
@@ -341,7 +347,10 @@ void RingJoiner::ask_to_join(NodeId to) {
         seeks_ < kSeeksOfOne / 2 && std::ranges::any_of(state_.membership.members(), is_predecessor))
         return;
     const RequestKind kind = state_.settings.replaces != 0 ? RequestKind::replace : RequestKind::join;
-    send_request(to, state_.settings.comes_back ? RequestKind::come_back : kind, state_.settings.replaces);
+    const bool started_empty =
+        state_.settings.comes_back ||
+        (recall_with_keys_until_ms_ != 0 && state_.links.version(to) >= kBusVersionSuccession);
+    send_request(to, started_empty ? RequestKind::come_back : kind, state_.settings.replaces);
 }
 
 bool RingJoiner::restart_aborted_join() {

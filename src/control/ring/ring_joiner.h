@@ -55,7 +55,7 @@ class RingJoiner {
     void send_request(NodeId to, RequestKind kind, NodeId node);
     void on_meet_request(NodeId from, uint64_t their_cluster, uint64_t their_members,
                          const AdmissionTerms& theirs);
-    void on_join_request(RingStep step, const AdmissionTerms& terms);
+    void on_join_request(RingStep step, const AdmissionTerms& terms, bool started_empty);
     AdmissionTerms terms_for(NodeId peer) const;
     void dial_seeds();
     void seek_ring();
