@@ -168,15 +168,29 @@ TEST_P(AutoReaping, RefillsAMemberThatStartsOnASnapshot) {
     for (unsigned machine = 0; machine < 3; ++machine) EXPECT_EQ(cells(machine).keys, 1);
 }
 
-TEST_P(AutoReaping, LeavesTheDirectoriesOfTwoSuchMembersAlone) {
+TEST_P(AutoReaping, KeepsTheDataOfTwoSuchMembersThatStartInTurn) {
     for (const unsigned machine : {1u, 2u}) take_snapshot(machine);
     delete_and_purge();
-    for (const unsigned machine : {1u, 2u}) restart_on(machine, "/snapshot");
-    for (const unsigned machine : {1u, 2u}) EXPECT_EQ(await_exit(machine), 1);
-    EXPECT_EQ(cells(0).keys, 1);
-    restart_on(2, "/data");
+    cluster_.crash(2);
     restart_on(1, "/snapshot");
-    EXPECT_EQ(await_exit(1), kRestartExitCode);
+    cluster_.run_for(20 * kS);
+    EXPECT_EQ(cells(0).keys, 1);
+    restart_on(2, "/snapshot");
+    await_whole_ring();
+    for (const unsigned machine : {1u, 2u}) EXPECT_FALSE(node(machine).is_stopping);
+    EXPECT_EQ(ask(1, "APPEND {t}stays er"), ":5\r\n");
+    ASSERT_EQ(ask(0, "SET {t}gone new"), "+OK\r\n");
+    delete_and_purge();
+}
+
+TEST_P(AutoReaping, RestartsAClusterWhoseLogsWereSwitchedOff) {
+    for (unsigned machine = 0; machine < 3; ++machine)
+        ASSERT_EQ(ask(machine, "CONFIG SET appendonly no save \"\""), "+OK\r\n");
+    delete_and_purge();
+    for (unsigned machine = 0; machine < 3; ++machine) restart_on(machine, "/data");
+    ASSERT_TRUE(await([&] { return core(0).rounds->is_behind(); }));
+    await_whole_ring();
+    EXPECT_EQ(ask(1, "GET {t}stays"), bulk("old"));
 }
 
 TEST_P(AutoReaping, RefusesABackupInThePlaceOfAMember) {

@@ -97,10 +97,16 @@ bool ReapingRounds::is_behind() const {
     return reached() < fence() && ring_.member(self_) != nullptr;
 }
 
-bool ReapingRounds::is_current(NodeId member) const {
+std::optional<bool> ReapingRounds::is_current(NodeId member) const {
     const std::lock_guard guard(mutex_);
     const auto other = others_.find(member);
-    return other != others_.end() && other->second.reached >= fence();
+    if (other == others_.end()) return std::nullopt;
+    return other->second.reached >= fence();
+}
+
+void ReapingRounds::pass_fence() {
+    const std::lock_guard guard(mutex_);
+    reached_ = opened_at_ = std::max(reached(), fence());
 }
 
 // ---- going through rounds

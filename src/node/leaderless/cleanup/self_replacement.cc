@@ -1,17 +1,24 @@
 #include "node/leaderless/cleanup/self_replacement.h"
 
-#include <algorithm>
-
 #include "base/exit_code.h"
 #include "base/io/log.h"
 #include "control/control_plane.h"
 #include "control/ring/succession.h"
+#include "engine/format/loss_mark.h"
 #include "engine/format/segment_file.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 #include "node/leaderless/cleanup/former_self.h"
 #include "node/local/core/node_core.h"
 
 namespace torc {
+namespace {
+
+/// A node waits this long for a missing member before it stops.
+constexpr int64_t kStopOutdatedAfterMs = 15'000;
+/// The other outdated members get this long to hear that this node is outdated too.
+constexpr int64_t kKeepOutdatedAfterMs = 3'000;
+
+}  // namespace
 
 SelfReplacement::SelfReplacement(NodeCore& node)
     : node_(node),
@@ -22,17 +29,29 @@ void SelfReplacement::step(bool is_outdated) {
     if (node_.is_stopping.load()) return;
     track_own_keys();
     if (node_.control->is_displaced()) return restart("belongs to a node that was replaced");
-    if (!is_outdated) return outdated_since_ms_.reset();
-    const std::string_view why_not = obstacle();
-    if (why_not.empty()) return restart("is an older copy or has lost records");
+    if (!is_outdated) return chosen_at_ms_.reset();
     const int64_t now_ms = node_.environment.clock.monotonic_ns() / 1'000'000;
-    if (!outdated_since_ms_) outdated_since_ms_ = now_ms;
-    if (now_ms - *outdated_since_ms_ < kWaitMs) return;
+    if (!chosen_at_ms_) {
+        log_warning(
+            "The data in {} is an older copy or has lost records. This node waits for all other members",
+            directory_);
+        remedy_ = Remedy::wait;
+        chosen_at_ms_ = now_ms;
+    }
+    // A member that has kept its data looks current, so that choice is final.
+    if (const Remedy remedy = choose_remedy(); remedy != remedy_ && remedy_ != Remedy::keep_data) {
+        remedy_ = remedy;
+        chosen_at_ms_ = now_ms;
+    }
+    const int64_t waited_ms = now_ms - *chosen_at_ms_;
+    if (remedy_ == Remedy::refill) return restart("is an older copy or has lost records");
+    if (remedy_ == Remedy::keep_data && waited_ms >= kKeepOutdatedAfterMs) return keep_data();
+    if (remedy_ != Remedy::stop || waited_ms < kStopOutdatedAfterMs) return;
     log_warning(
-        "The data in {} is an older copy or has lost records, and could bring deleted keys back. This node "
-        "can't "
-        "refill itself, because {}. See \"Nodes with old data\" in docs/cluster/tombstones.md",
-        directory_, why_not);
+        "The data in {} is an older copy or has lost records. This node can't refill itself, because {}. "
+        "See \"Nodes with old data\" in docs/cluster/tombstones.md",
+        directory_,
+        has_own_keys_ ? "it has brought keys that the cluster may lack" : "another member is down");
     stop(1);
 }
 
@@ -47,21 +66,35 @@ void SelfReplacement::track_own_keys() {
     }
 }
 
-std::string_view SelfReplacement::obstacle() const {
+SelfReplacement::Remedy SelfReplacement::choose_remedy() const {
     const ClusterCore& cluster = *node_.cluster;
     const auto topology = cluster.topology();
-    const RingTable& ring = *topology->ring;
-    if (has_own_keys_) return "it has brought keys that the cluster may lack";
-    if (ring.owned(cluster.self).none()) return {};  // it is joining
-    if (!can_replace_members(ring, cluster.placement)) return "the cluster has too few members or copies";
-    const auto is_current = [&](const RingMember& member) {
-        const Peer* const peer = topology->peer(member.id);
-        return member.id == cluster.self || (peer != nullptr && peer->liveness == Liveness::alive &&
-                                             cluster.rounds->is_current(member.id));
-    };
-    return std::ranges::all_of(ring.state().members, is_current)
-               ? ""
-               : "another member is down or has old data too";
+    const RingState& ring = topology->ring->state();
+    const NodeId joiner = ring.move && ring.move->kind != RingMove::Kind::leave ? ring.move->subject : 0;
+    if (has_own_keys_) return Remedy::stop;
+    if (joiner == cluster.self) return Remedy::refill;
+    size_t current = 0, outdated = 1;
+    for (const Peer& peer : topology->peers) {
+        const std::optional<bool> is_current = cluster.rounds->is_current(peer.id);
+        if (peer.liveness != Liveness::alive || !is_current) continue;
+        if (*is_current)
+            ++current;
+        else if (peer.id != joiner)
+            ++outdated;
+    }
+    // A stop lets a working cluster use fallback replicas. A cluster that is still starting needs this node.
+    if (current + outdated < ring.members.size())
+        return 2 * current > ring.members.size() ? Remedy::stop : Remedy::wait;
+    return outdated == 1 && can_replace_members(*topology->ring, cluster.placement) ? Remedy::refill
+                                                                                    : Remedy::keep_data;
+}
+
+void SelfReplacement::keep_data() {
+    log_warning(
+        "This node keeps its old data, because other members have old data too or are too few to refill it. "
+        "Keys that were deleted since may come back");
+    node_.cluster->rounds->pass_fence();
+    (void)node_.environment.disk.remove(path_in(directory_, kLossMarkName));
 }
 
 void SelfReplacement::restart(std::string_view reason) {

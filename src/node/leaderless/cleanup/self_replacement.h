@@ -3,8 +3,8 @@
 //   - it is below the minimum GC epoch under `early-reaping auto`, and no other member is;
 //   - it was replaced, and runs at the address of a member that is down.
 //
-// The new node then takes the place at its address (control/ring/succession.h). A node that is below the
-// minimum and can't be refilled from the others stops, and leaves its directory as it is.
+// The new node then takes the place at its address (control/ring/succession.h). If the other members can't
+// refill an outdated node, it keeps its data and serves, since that data may be all that is left.
 //
 // Thread rule: the thread for maintenance. It blocks on the disk.
 #pragma once
@@ -20,24 +20,25 @@ struct NodeCore;
 
 class SelfReplacement {
   public:
-    /// An outdated node waits this long to hear from all other members.
-    static constexpr int64_t kWaitMs = 15'000;
-
     explicit SelfReplacement(NodeCore& node);
 
     /// `is_outdated`: the node is a member below the minimum GC epoch.
     void step(bool is_outdated);
 
   private:
+    enum class Remedy : uint8_t { wait, refill, keep_data, stop };
+
     void track_own_keys();
-    std::string_view obstacle() const;
+    Remedy choose_remedy() const;
+    void keep_data();
     void restart(std::string_view reason);
     void stop(int exit_code);
 
     NodeCore& node_;
     const std::string directory_;
-    bool has_own_keys_;                         // it has brought keys to a join that isn't finished
-    std::optional<int64_t> outdated_since_ms_;  // monotonic
+    bool has_own_keys_;  // it has brought keys to a join that isn't finished
+    Remedy remedy_ = Remedy::wait;
+    std::optional<int64_t> chosen_at_ms_;  // monotonic
 };
 
 }  // namespace torc
