@@ -44,7 +44,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     Modes/FactorChanges.* Modes/DatabaseSwaps.*
     ClusterWalks.SortAcross* ClusterWalks.ALargeFlush* */FailedClusterReads.A* PartialCopies.*LoneReplica*
     Levels/DiskFaults.ARestartEnds* Quorum/FailedLogs.* Levels/DiskFaults.ANodeThatHangs*/Linearizable
-    OtherModes/EmptyNode.* */EmptyNode.Is* */EmptyNode.Waits* */EmptyFounder.* */AutoReaping.*
+    OtherModes/EmptyNode.* */EmptyNode.Is* */EmptyNode.Waits* */EmptyFounder.* */AutoReaping.* */DrainedNode.*
     Levels/DiskFaults.APauseOr* Levels/DiskFaults.NoNodeYields* OtherModes/CommandOrder.*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.* ClockSteps.*AreDown
     LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*

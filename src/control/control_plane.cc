@@ -7,6 +7,7 @@
 #include "cluster/gossip/membership_message.h"
 #include "cluster/wire/scan_cursor.h"
 #include "control/ring/succession.h"
+#include "keyspace/cluster_state/reaping_rounds.h"
 
 namespace torc {
 namespace {
@@ -187,6 +188,8 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (what == ControlFrame::member_key && gate() != nullptr)
         if (const auto reply = gate()->on_key_message(body)) state_.links.send(from, what, *reply);
     if (what == ControlFrame::handoffs) handoffs_.on_report(*table_, from, body);
+    if (what == ControlFrame::handoffs && body == HandoffTracker::report(*table_, {}))
+        cluster_.rounds->end_pause(from);
     if (what == ControlFrame::script_kill)
         if (const auto reply = cluster_.script_kills.on_message(from, body)) state_.links.send(from, what, *reply);
     if (what == ControlFrame::take_over) take_over_.on_message(from, body, state_.now_ms());
@@ -473,7 +476,8 @@ void ControlPlane::note_foreign_data() {
             cells.foreign_since_ms.store(at_ms, std::memory_order_relaxed);
     }
     cluster_.note_foreign_in_own(in_own);
-    if (!cluster_.placement.is_plain()) report_handoffs(*topology->ring, unfinished);
+    const bool has_left = cluster_id_ != 0 && !topology->ring->is_member(self);
+    if (!cluster_.placement.is_plain() || has_left) report_handoffs(*topology->ring, unfinished);
 }
 
 void ControlPlane::report_handoffs(const RingTable& ring, const ShardSet& unfinished) {
@@ -595,6 +599,7 @@ void ControlPlane::poll_orders() {
 void ControlPlane::forget(NodeId id) {
     submit([this, id] {
         state_.membership.forget(id, state_.now());
+        cluster_.rounds->end_pause(id);
         changed_ = members_changed_ = true;
     });
 }

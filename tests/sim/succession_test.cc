@@ -206,5 +206,25 @@ TEST_P(AutoReaping, RefusesABackupInThePlaceOfAMember) {
 INSTANTIATE_TEST_SUITE_P(Common, AutoReaping, testing::Values(ClusterMode{false, true, 3}),
                          testing::PrintToStringParamName());
 
+class DrainedNode : public SuccessionFixture {};
+
+TEST_P(DrainedNode, EndsItsHandoffAfterAStall) {
+    const unsigned leaver = b_ == 0 ? c_ : b_;
+    const NodeId id = cluster_.machine(leaver).id;
+    node(leaver).control->drain();
+    for (int ms = 0; ms < 60'000 && ring(0).member(id) != nullptr; ++ms) cluster_.run_for(kMs);
+    cluster_.freeze(leaver);
+    ASSERT_EQ(cells(leaver).keys, 2);
+    lower_threshold();
+    cluster_.run_for(4 * kS);
+    ASSERT_EQ(ask(0, "DEL {t}gone"), ":1\r\n");
+    cluster_.run_for(20 * kS);
+    cluster_.thaw(leaver);
+    EXPECT_TRUE(await([&] { return core(leaver).is_empty() && cells(a_).tombstones == 0; }));
+}
+
+INSTANTIATE_TEST_SUITE_P(Common, DrainedNode, testing::Values(ClusterMode{false, true, 4}),
+                         testing::PrintToStringParamName());
+
 }  // namespace
 }  // namespace torc

@@ -42,6 +42,9 @@ void ReapingRounds::adopt(const RingState& ring, bool is_empty) {
     const bool is_member = ring.member(self_) != nullptr;
     const bool enters = is_member && ring_.member(self_) == nullptr;
     has_leaver_ |= ring_.move && ring_.move->kind == RingMove::Kind::leave;
+    if (is_automatic() && ring_.move && ring_.move->kind == RingMove::Kind::leave && is_member &&
+        ring.member(ring_.move->subject) == nullptr)
+        pauses_[ring_.move->subject] = {kHandoffPauseMs};
     ring_ = ring;
     ++era_;
     others_.clear();
@@ -114,7 +117,7 @@ void ReapingRounds::pass_fence() {
 ProgressMessage ReapingRounds::progress() const {
     const std::lock_guard guard(mutex_);
     // The message covers two rounds: a member may miss one report, but no member gets further without it.
-    return {actor_, reached(), wanted_, takes_part_ && reached() >= fence(), held_[1] | held_[2]};
+    return {actor_, reached(), wanted_, is_willing(), held_[1] | held_[2]};
 }
 
 void ReapingRounds::hear(NodeId from, const ProgressMessage& progress) {
@@ -131,8 +134,12 @@ void ReapingRounds::note_held(const ShardSet& shards, Round round) {
     for_each_shard(shards, [&](ShardId shard) { held_in_[shard] = std::max(held_in_[shard], round); });
 }
 
+bool ReapingRounds::is_willing() const {
+    return takes_part_ && reached() >= fence() && (pauses_.empty() || !is_automatic());
+}
+
 bool ReapingRounds::all_take_part() const {
-    if (!takes_part_ || reached() < fence() || ring_.move || ring_.member(self_) == nullptr) return false;
+    if (!is_willing() || ring_.move || ring_.member(self_) == nullptr) return false;
     const auto takes_part = [this](const auto& other) {
         return other.second.takes_part && other.second.reached >= fence();
     };
@@ -147,6 +154,10 @@ Round ReapingRounds::reached_by_all() const {
 
 Round ReapingRounds::under_way(int64_t now_ms) {
     const std::lock_guard guard(mutex_);
+    for (auto& [node, pause] : pauses_) pause.since_ms = pause.since_ms.value_or(now_ms);
+    std::erase_if(pauses_, [&](const auto& entry) {
+        return now_ms - entry.second.since_ms.value_or(now_ms) >= entry.second.ms;
+    });
     if (std::exchange(has_leaver_, false)) next_begin_ms_ = now_ms + kLeaverMs;
     if (under_way_ != 0 || now_ms < next_begin_ms_ || !all_take_part()) return under_way_;
     const Round next = reached_by_all() + 1;
@@ -161,6 +172,16 @@ Round ReapingRounds::under_way(int64_t now_ms) {
 void ReapingRounds::wait_for_leaver() {
     const std::lock_guard guard(mutex_);
     has_leaver_ = true;
+}
+
+void ReapingRounds::pause_for(NodeId node, int64_t ms) {
+    const std::lock_guard guard(mutex_);
+    if (is_automatic()) pauses_[node] = {ms};
+}
+
+void ReapingRounds::end_pause(NodeId node) {
+    const std::lock_guard guard(mutex_);
+    pauses_.erase(node);
 }
 
 void ReapingRounds::drained(Round round, unsigned threads) {

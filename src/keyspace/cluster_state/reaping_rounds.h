@@ -59,6 +59,9 @@ class ReapingRounds {
     /// See wait_for_leaver(). Longer than the pauses of a hand-off.
     static constexpr int64_t kLeaverMs = 5'000;
 
+    /// Under `auto`, the longest pause for a drained node that hasn't reported the end of its handoff.
+    static constexpr int64_t kHandoffPauseMs = 600'000;
+
     ReapingRounds(NodeId self, uint64_t actor) : self_(self), actor_(actor) {}
 
     /// Call this once, after loading. `is_empty` says that this node has no cells, and thus no deleted ones.
@@ -99,6 +102,9 @@ class ReapingRounds {
     /// Below the fence it would have to keep the keys that were deleted meanwhile, and its drain would never
     /// end.
     void wait_for_leaver();
+    /// Under `auto`, keeps all members from purging early for `ms`, or until end_pause() for that node.
+    void pause_for(NodeId node, int64_t ms);
+    void end_pause(NodeId node);
     /// Each thread calls this once, when the work that it had in flight at the round's beginning has ended.
     void drained(Round round, unsigned threads);
     /// Call this before dropping a foreign cell.
@@ -126,6 +132,7 @@ class ReapingRounds {
   private:
     void adopt(const RingState& ring, bool is_empty);
     void pass_fence_if_nothing_merges();
+    bool is_willing() const;
     bool all_take_part() const;
     Round reached_by_all() const;
     void note_held(const ShardSet& shards, Round round);
@@ -146,6 +153,11 @@ class ReapingRounds {
     int64_t next_begin_ms_ = 0;
     unsigned drained_threads_ = 0;
     bool is_drained_ = false, has_leaver_ = false;
+    struct Pause {
+        int64_t ms = 0;
+        std::optional<int64_t> since_ms = {};  // under_way() sets it
+    };
+    std::map<NodeId, Pause> pauses_;
     std::map<NodeId, ProgressMessage> others_;  // members, as heard under this ring
 
     /// Shards of which this node has held foreign cells: since its last round, in it, and in the one before.
