@@ -580,6 +580,10 @@ Result<void> Node::load_cluster(bool has_gaps) {
     // First, because the round file removes the mark of lost records.
     if (auto opened = load_groups(*core_, has_gaps); !opened) return opened;
     if (auto opened = parts_->round_file->open(has_gaps); !opened) return opened;
+    // This is a restored backup. The backups of the other nodes may be older, and need its tombstones.
+    if (parts_->cluster_data_is_new && cells->adopted == 0 && !core_->cluster->is_empty())
+        core_->cluster->rounds->pause_for(core_->cluster->self,
+                                          core_->config.live.tombstone_horizon_seconds.load() * 1000);
     if (cells->adopted != 0) log_notice("{} keys were converted for the cluster", cells->adopted);
     if (cells->damaged != 0)
         log_warning("{} keys can't be read; other replicas' copies will replace them", cells->damaged);

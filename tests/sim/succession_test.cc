@@ -203,6 +203,21 @@ TEST_P(AutoReaping, RefusesABackupInThePlaceOfAMember) {
     EXPECT_EQ(ask(0, "EXISTS {t}gone"), ":0\r\n");
 }
 
+TEST_P(AutoReaping, WaitsForTheOtherBackupsOfARestoredCluster) {
+    cluster_.run_for(kS);
+    for (const unsigned machine : {1u, 2u}) take_snapshot(machine, false);
+    ASSERT_EQ(ask(0, "DEL {t}gone"), ":1\r\n");
+    cluster_.run_for(kS);
+    take_snapshot(0, false);
+    for (const unsigned machine : {1u, 2u}) cluster_.crash(machine);
+    restart_on(0, "/snapshot");
+    core(0).rounds->auto_threshold_bytes = 1;
+    cluster_.run_for(15 * kS);
+    for (const unsigned machine : {1u, 2u}) restart_on(machine, "/snapshot");
+    await_whole_ring();
+    EXPECT_EQ(ask(1, "EXISTS {t}gone {t}stays"), ":1\r\n");
+}
+
 INSTANTIATE_TEST_SUITE_P(Common, AutoReaping, testing::Values(ClusterMode{false, true, 3}),
                          testing::PrintToStringParamName());
 
