@@ -17,7 +17,7 @@ set(left_out "")
 if(NOT TORC_TEST_BUILD STREQUAL "release")
   set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
       RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
-      TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* Matrix/*_5)
+      TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5)
 endif()
 if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
@@ -44,7 +44,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     Modes/FactorChanges.* Modes/DatabaseSwaps.*
     ClusterWalks.SortAcross* ClusterWalks.ALargeFlush* */FailedClusterReads.A* PartialCopies.*LoneReplica*
     Levels/DiskFaults.ARestartEnds* Quorum/FailedLogs.* Levels/DiskFaults.ANodeThatHangs*/Linearizable
-    OtherModes/EmptyNode.* */EmptyNode.Is* */EmptyNode.Waits* */EmptyFounder.* */AutoReaping.*
+    OtherModes/EmptyNode.* */EmptyNode.Is* */EmptyNode.Waits* */EmptyFounder.* */AutoReaping.* */DrainedNode.*
     Levels/DiskFaults.APauseOr* Levels/DiskFaults.NoNodeYields* OtherModes/CommandOrder.*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.* ClockSteps.*AreDown
     LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*

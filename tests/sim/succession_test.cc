@@ -37,12 +37,13 @@ class SuccessionFixture : public ClusterModesFixture {
             EXPECT_TRUE(await([&] { return core(machine).topology()->peers.size() + 1 == cluster_.size(); }));
     }
     const ShardCells& cells(unsigned machine) { return core(machine).cells[shard_of(key_slot("t"))]; }
-    void take_snapshot(unsigned machine) {
+    void take_snapshot(unsigned machine, bool has_identity = true) {
         Disk& disk = *cluster_.machine(machine).disk;
         ASSERT_TRUE(disk.make_directory("/snapshot"));
         const auto names = disk.list("/data");
         for (const std::string& name : names.value())
-            if (const auto bytes = read_file(disk, "/data/" + name))
+            if (const auto bytes = read_file(disk, "/data/" + name);
+                bytes && (has_identity || !name.starts_with("cluster-")))
                 (void)replace_file(disk, "/snapshot/" + name, *bytes);
     }
     void lower_threshold() {
@@ -118,6 +119,7 @@ class EmptyFounder : public SuccessionFixture {
 };
 
 TEST_P(EmptyFounder, BringsItsFirstWritesAlong) {
+    delete_and_purge();
     write_in_isolation();
     cluster_.net.heal();
     await_whole_ring();
@@ -166,18 +168,77 @@ TEST_P(AutoReaping, RefillsAMemberThatStartsOnASnapshot) {
     for (unsigned machine = 0; machine < 3; ++machine) EXPECT_EQ(cells(machine).keys, 1);
 }
 
-TEST_P(AutoReaping, LeavesTheDirectoriesOfTwoSuchMembersAlone) {
+TEST_P(AutoReaping, KeepsTheDataOfTwoSuchMembersThatStartInTurn) {
     for (const unsigned machine : {1u, 2u}) take_snapshot(machine);
     delete_and_purge();
-    for (const unsigned machine : {1u, 2u}) restart_on(machine, "/snapshot");
-    for (const unsigned machine : {1u, 2u}) EXPECT_EQ(await_exit(machine), 1);
-    EXPECT_EQ(cells(0).keys, 1);
-    restart_on(2, "/data");
+    cluster_.crash(2);
     restart_on(1, "/snapshot");
-    EXPECT_EQ(await_exit(1), kRestartExitCode);
+    cluster_.run_for(20 * kS);
+    EXPECT_EQ(cells(0).keys, 1);
+    restart_on(2, "/snapshot");
+    await_whole_ring();
+    for (const unsigned machine : {1u, 2u}) EXPECT_FALSE(node(machine).is_stopping);
+    EXPECT_EQ(ask(1, "APPEND {t}stays er"), ":5\r\n");
+    ASSERT_EQ(ask(0, "SET {t}gone new"), "+OK\r\n");
+    delete_and_purge();
+}
+
+TEST_P(AutoReaping, RestartsAClusterWhoseLogsWereSwitchedOff) {
+    for (unsigned machine = 0; machine < 3; ++machine)
+        ASSERT_EQ(ask(machine, "CONFIG SET appendonly no save \"\""), "+OK\r\n");
+    delete_and_purge();
+    for (unsigned machine = 0; machine < 3; ++machine) restart_on(machine, "/data");
+    ASSERT_TRUE(await([&] { return core(0).rounds->is_behind(); }));
+    await_whole_ring();
+    EXPECT_EQ(ask(1, "GET {t}stays"), bulk("old"));
+}
+
+TEST_P(AutoReaping, RefusesABackupInThePlaceOfAMember) {
+    cluster_.run_for(kS);
+    take_snapshot(1, false);
+    delete_and_purge();
+    restart_on(1, "/snapshot");
+    cluster_.run_for(10 * kS);
+    EXPECT_THAT(node(1).control->status().last, testing::HasSubstr("an empty directory"));
+    EXPECT_EQ(ask(0, "EXISTS {t}gone"), ":0\r\n");
+}
+
+TEST_P(AutoReaping, WaitsForTheOtherBackupsOfARestoredCluster) {
+    cluster_.run_for(kS);
+    for (const unsigned machine : {1u, 2u}) take_snapshot(machine, false);
+    ASSERT_EQ(ask(0, "DEL {t}gone"), ":1\r\n");
+    cluster_.run_for(kS);
+    take_snapshot(0, false);
+    for (const unsigned machine : {1u, 2u}) cluster_.crash(machine);
+    restart_on(0, "/snapshot");
+    core(0).rounds->auto_threshold_bytes = 1;
+    cluster_.run_for(15 * kS);
+    for (const unsigned machine : {1u, 2u}) restart_on(machine, "/snapshot");
+    await_whole_ring();
+    EXPECT_EQ(ask(1, "EXISTS {t}gone {t}stays"), ":1\r\n");
 }
 
 INSTANTIATE_TEST_SUITE_P(Common, AutoReaping, testing::Values(ClusterMode{false, true, 3}),
+                         testing::PrintToStringParamName());
+
+class DrainedNode : public SuccessionFixture {};
+
+TEST_P(DrainedNode, EndsItsHandoffAfterAStall) {
+    const unsigned leaver = b_ == 0 ? c_ : b_;
+    const NodeId id = cluster_.machine(leaver).id;
+    node(leaver).control->drain();
+    for (int ms = 0; ms < 60'000 && ring(0).member(id) != nullptr; ++ms) cluster_.run_for(kMs);
+    cluster_.freeze(leaver);
+    ASSERT_EQ(cells(leaver).keys, 2);
+    lower_threshold();
+    cluster_.run_for(4 * kS);
+    ASSERT_EQ(ask(0, "DEL {t}gone"), ":1\r\n");
+    cluster_.run_for(20 * kS);
+    cluster_.thaw(leaver);
+    EXPECT_TRUE(await([&] { return core(leaver).is_empty() && cells(a_).tombstones == 0; }));
+}
+
+INSTANTIATE_TEST_SUITE_P(Common, DrainedNode, testing::Values(ClusterMode{false, true, 4}),
                          testing::PrintToStringParamName());
 
 }  // namespace

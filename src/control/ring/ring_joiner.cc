@@ -8,6 +8,7 @@
 #include "cluster/wire/wire.h"
 #include "control/levels/joint_move.h"
 #include "control/ring/succession.h"
+#include "keyspace/cluster_state/reaping_rounds.h"
 
 namespace torc {
 namespace {
@@ -21,7 +22,7 @@ constexpr int64_t kRefusalLastsMs = 5000;
 constexpr uint64_t kSeeksBeforeWarning = 10, kSeeksPerWarning = 120;
 constexpr int64_t kMeetMs = 30'000, kMeetAgainMs = 1000;
 constexpr size_t kMaxMeetings = 256;
-constexpr uint16_t kBusVersionComeBack = 8, kBusVersionSuccession = 10;
+constexpr uint16_t kBusVersionSuccession = 10;
 /// For this long, an empty founder's new keys are taken for writes that were meant for its former cluster.
 constexpr int64_t kRecallWithKeysMs = 30'000;
 
@@ -181,7 +182,8 @@ void RingJoiner::on_request(NodeId from, std::string_view payload) {
             step.kind = replaces ? RingStep::Kind::replace : RingStep::Kind::join;
             step.member = member;
             step.node = node;
-            return on_join_request(std::move(step), terms);
+            return on_join_request(std::move(step), terms,
+                                   kind == static_cast<uint8_t>(RequestKind::come_back));
         }
     }
 }
@@ -228,7 +230,7 @@ void RingJoiner::leave_ring_for(NodeId peer, uint64_t their_cluster) {
     next_seek_ms_ = 0;
 }
 
-void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
+void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms, bool started_empty) {
     const RingState& ring = state_.ring();
     const NodeId joiner = step.member.id;
     if (ring.cluster_id == 0 || ring.member(joiner) != nullptr || ring.move || ring.is_switching() ||
@@ -252,6 +254,10 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms) {
         obstacle = obstacle_to_succession(predecessor, state_, cluster_);
     }
     if (obstacle.empty()) obstacle = awaited_handoff(*cluster_.topology(), step);
+    if (step.kind == RingStep::Kind::replace && terms.has_own_keys && !started_empty &&
+        cluster_.rounds->is_automatic() && cluster_.rounds->fence() != 0)
+        obstacle =
+            "its data could bring deleted keys back. To replace a member, start it with an empty directory";
     if (!obstacle.empty()) {
         state_.keeper.note_once(fmt::format("Node {} can't join: {}", node_name(joiner), obstacle));
         return state_.links.send(joiner, ControlFrame::join_refusal, obstacle);
@@ -328,6 +334,8 @@ void RingJoiner::seek_ring() {
                 "TORC.RING CREATE to one node, or start one node without cluster-seeds");
         return;
     }
+    std::ranges::stable_partition(
+        asked, [this](NodeId id) { return state_.links.version(id) >= kBusVersionSuccession; });
     // One after the other, so that they don't propose against each other; and not the same one for ever,
     // which may be outside the ring itself: drained, or removed.
     NodeId to = asked[seeks_++ / kSeeksOfOne % asked.size()];
@@ -338,19 +346,18 @@ void RingJoiner::seek_ring() {
 }
 
 void RingJoiner::ask_to_join(NodeId to) {
-    const uint16_t version = state_.links.version(to);
-    // An older member doesn't look for this node's predecessor, so the request names it.
-    if (state_.settings.replaces == 0 && version >= kBusVersionComeBack && version < kBusVersionSuccession) {
-        const Member* latest = nullptr;
-        for (const Member* member : state_.membership.members())
-            if (have_same_address(member->facts, state_.membership.self()) &&
-                (latest == nullptr || member->facts.ring_epoch > latest->facts.ring_epoch))
-                latest = member;
-        if (latest != nullptr && latest->liveness < Liveness::down) return;
-        if (latest != nullptr) return send_request(to, RequestKind::come_back, latest->facts.id);
-    }
+    // An older member would admit this node beside its predecessor, so a newer one gets time to answer.
+    const auto is_predecessor = [this](const Member* member) {
+        return have_same_address(member->facts, state_.membership.self());
+    };
+    if (state_.settings.replaces == 0 && state_.links.version(to) < kBusVersionSuccession &&
+        seeks_ < kSeeksOfOne / 2 && std::ranges::any_of(state_.membership.members(), is_predecessor))
+        return;
     const RequestKind kind = state_.settings.replaces != 0 ? RequestKind::replace : RequestKind::join;
-    send_request(to, state_.settings.comes_back ? RequestKind::come_back : kind, state_.settings.replaces);
+    const bool started_empty =
+        state_.settings.comes_back ||
+        (recall_with_keys_until_ms_ != 0 && state_.links.version(to) >= kBusVersionSuccession);
+    send_request(to, started_empty ? RequestKind::come_back : kind, state_.settings.replaces);
 }
 
 bool RingJoiner::restart_aborted_join() {
@@ -390,9 +397,9 @@ void RingJoiner::on_recall(NodeId from, uint64_t their_cluster, uint64_t bus_por
     if (ring.cluster_id == 0 || ring.cluster_id == their_cluster || bus_port != state_.settings.bus.port)
         return;
     // Other keys, such as those of a backup, may have been deleted in that cluster.
-    const bool may_bring_keys =
-        state_.now_ms() < recall_with_keys_until_ms_ && keys_can_merge(terms_for(from), theirs);
-    if (ring.members.size() == 1 && (may_bring_keys || !terms_for(from).has_own_keys))
+    const AdmissionTerms ours = terms_for(from);
+    const bool is_new = !ours.has_own_keys || state_.now_ms() < recall_with_keys_until_ms_;
+    if (ring.members.size() == 1 && is_new && keys_can_merge(ours, theirs))
         return leave_ring_for(from, their_cluster);
     state_.keeper.note_once(
         fmt::format("This node has the address of a member of cluster {:016x}, but serves a cluster of its "
