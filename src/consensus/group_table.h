@@ -1,7 +1,8 @@
 // The consensus groups of one node, shared by its threads. Commands run on any I/O thread, and the first one
 // drives the protocol (node/linearizable/groups/group_driver.h).
 //
-// Thread rule: any thread. A group's mutex is taken after shard locks, never before, and is held briefly.
+// Thread rule: any thread. A group's mutex is taken after shard locks, never before. It is held while an
+// entry is copied, which takes long for a large one, so the control thread only tries it.
 #pragma once
 
 #include <array>
@@ -10,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -26,6 +28,7 @@ class SharedGroup {
     class Locked {
       public:
         explicit Locked(SharedGroup& shared) : shared_(shared) { shared_.mutex_.lock(); }
+        Locked(SharedGroup& shared, std::adopt_lock_t) : shared_(shared) {}
         Locked(const Locked&) = delete;
         Locked& operator=(const Locked&) = delete;
         ~Locked() {
@@ -39,6 +42,10 @@ class SharedGroup {
         SharedGroup& shared_;
     };
     Locked lock() { return Locked(*this); }
+    std::optional<Locked> try_lock() {
+        if (!mutex_.try_lock()) return std::nullopt;
+        return std::optional<Locked>(std::in_place, *this, std::adopt_lock);
+    }
 
     // ---- without the lock
     /// Rises whenever Group::leadership() changes, before any message that depends on the change is sent.

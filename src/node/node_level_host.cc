@@ -18,8 +18,12 @@ class NodeLevelHost final : public LevelHost {
     std::optional<GroupSight> look_at(GroupId id) const override {
         SharedGroup* const shared = node_.cluster->groups->find(id);
         if (shared == nullptr) return std::nullopt;
-        const SharedGroup::Locked group = shared->lock();
-        return GroupSight{group->leadership(), group->status()};
+        if (const auto group = shared->try_lock())
+            return GroupSight{(*group)->leadership(), (*group)->status()};
+        GroupSight sight{.leadership = {}, .status = {}, .is_locked = true};
+        sight.leadership.term.node = shared->leader();
+        sight.leadership.is_serving = shared->is_serving();
+        return sight;
     }
 
     std::shared_ptr<const Comparison> compare(const ShardSet& shards) override {

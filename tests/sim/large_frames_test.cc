@@ -1,6 +1,9 @@
 // Whole nodes whose frames travel in tiny pieces, so that a value of some kilobytes takes seconds.
 #include <fmt/format.h>
 
+#include <future>
+
+#include "node/node_level_host.h"
 #include "tests/sim/cluster_modes_fixture.h"
 
 namespace torc {
@@ -77,6 +80,20 @@ TEST_P(LargeFrames, ATransferRepairsAReplicaThatWasDown) {
     const ShardId shard = shard_of(key_slot("t"));
     EXPECT_TRUE(
         run_until(90 * kS, [&] { return core(c_).forest.root(shard) == core(a_).forest.root(shard); }));
+}
+
+using LargeEntries = LeaderClientsFixture;
+
+TEST_F(LargeEntries, TheControlThreadDoesNotWaitForAGroupThatCopiesOne) {
+    find_roles();
+    const auto host = make_level_host(cluster_.machine(a_).process->node().core());
+    const SharedGroup::Locked held = (*core(a_).groups)[kGroupOfAllShards].lock();
+    const GroupSight sight = std::async(std::launch::async, [&] {
+                                 return host->look_at(kGroupOfAllShards).value_or(GroupSight{});
+                             }).get();
+    EXPECT_TRUE(sight.is_locked);
+    EXPECT_EQ(sight.leadership.term.node, cluster_.machine(a_).id);
+    EXPECT_FALSE(sight.serves_in(ring(a_).epoch));
 }
 
 INSTANTIATE_TEST_SUITE_P(Common, LargeFrames,

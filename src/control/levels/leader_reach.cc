@@ -38,6 +38,7 @@ void LeaderReach::survey(const LevelHost& host, NodeId self, const Topology& top
 bool has_groups_to_hand_over(const LevelHost& host, NodeId self, const Topology& topology) {
     const RingTable& ring = *topology.ring;
     const auto has_successor = [&](ShardId shard, const GroupSight& group) {
+        if (group.is_locked) return group.leadership.term.node == self;
         const GroupStatus& status = group.status;
         if (status.role != GroupStatus::Role::leader) return false;
         return std::ranges::any_of(status.followers, [&](const GroupStatus::Follower& follower) {

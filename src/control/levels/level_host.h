@@ -18,9 +18,13 @@ namespace torc {
 struct GroupSight {
     Leadership leadership;
     GroupStatus status;
+    /// Another thread holds the group. Only `leadership.term.node` and `is_serving` are known then.
+    bool is_locked = false;
 
     /// True if this node leads, and has committed an entry of a term of that epoch.
-    bool serves_in(uint64_t epoch) const { return leadership.is_serving && leadership.term.epoch == epoch; }
+    bool serves_in(uint64_t epoch) const {
+        return !is_locked && leadership.is_serving && leadership.term.epoch == epoch;
+    }
     /// Null unless this node leads and sends its entries to `node`.
     const GroupStatus::Follower* follower(NodeId node) const {
         for (const GroupStatus::Follower& each : status.followers)
@@ -38,7 +42,7 @@ class LevelHost {
     };
 
     virtual ~LevelHost() = default;
-    /// Nothing if this node hasn't started the group.
+    /// Nothing if this node hasn't started the group. It never waits.
     virtual std::optional<GroupSight> look_at(GroupId group) const = 0;
     /// Starts to compare the shards with all their other owners, and to merge the differences.
     virtual std::shared_ptr<const Comparison> compare(const ShardSet& shards) = 0;

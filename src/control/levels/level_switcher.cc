@@ -119,7 +119,7 @@ bool SwitchPreparation::has_equal_copies(const StepReports& reports, StepReport&
     if (!switch_releases_keys(ring())) return true;
     // A redo file that is still being applied would overwrite the keys after the switch.
     const auto is_transferring = [](ShardId, const GroupSight& group) {
-        return group.status.is_transferring;
+        return group.is_locked || group.status.is_transferring;
     };
     return reports.ready_groups(ring()).all() && groups_where(host_, *table_, owned, is_transferring).none();
 }
