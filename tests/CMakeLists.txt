@@ -39,7 +39,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
-    OtherModes/LargeFrames.* Common/LargeFrames.ATransfer*
+    OtherModes/LargeFrames.* Common/LongTransfers.*
     OtherModes/CachingClients.* SubscribersOfTwoPorts.*
     Modes/FactorChanges.* Modes/DatabaseSwaps.*
     ClusterWalks.SortAcross* ClusterWalks.ALargeFlush* */FailedClusterReads.A* PartialCopies.*LoneReplica*

@@ -48,7 +48,9 @@ TEST_P(LargeFrames, ASlowWriteAndReplyOutlastTheTimeouts) {
     expect_slow_read(write_slowly(6));
 }
 
-TEST_P(LargeFrames, ATransferPassesARelay) {
+class LongTransfers : public LargeFrames {};
+
+TEST_P(LongTransfers, ATransferPassesARelay) {
     cluster_.net.cut(a_, b_, true);
     cluster_.net.cut(b_, a_, true);
     cluster_.run_for(3 * kS);
@@ -56,12 +58,12 @@ TEST_P(LargeFrames, ATransferPassesARelay) {
     expect_slow_read(write_slowly(3));
 }
 
-TEST_P(LargeFrames, ATransferOutlastsTheLongestWaitForABusyNode) {
+TEST_P(LongTransfers, ATransferOutlastsTheLongestWaitForABusyNode) {
     slow_down();
     write_slowly(72);
 }
 
-TEST_P(LargeFrames, ATransferThatStopsTimesOut) {
+TEST_P(LongTransfers, ATransferThatStopsTimesOut) {
     slow_down();
     const Connection client = connect(b_);
     write(client, {set_command(std::string(20 * kBytesPerSecond, 'v'))});
@@ -70,7 +72,7 @@ TEST_P(LargeFrames, ATransferThatStopsTimesOut) {
     EXPECT_THAT(read(client, 12 * kS), testing::StartsWith("-INDOUBT"));
 }
 
-TEST_P(LargeFrames, ATransferRepairsAReplicaThatWasDown) {
+TEST_P(LongTransfers, ATransferRepairsAReplicaThatWasDown) {
     cluster_.crash(c_);
     cluster_.run_for(5 * kS);
     ASSERT_EQ(ask(a_, set_command(std::string(12 * kBytesPerSecond, 'v'))), "+OK\r\n");
@@ -96,6 +98,9 @@ TEST_F(LargeEntries, TheControlThreadDoesNotWaitForAGroupThatCopiesOne) {
     EXPECT_FALSE(sight.serves_in(ring(a_).epoch));
 }
 
+INSTANTIATE_TEST_SUITE_P(Common, LongTransfers,
+                         testing::Values(ClusterMode{false, true, 3}, ClusterMode{true, false, 3}),
+                         testing::PrintToStringParamName());
 INSTANTIATE_TEST_SUITE_P(Common, LargeFrames,
                          testing::Values(ClusterMode{false, true, 3}, ClusterMode{true, false, 3}),
                          testing::PrintToStringParamName());
