@@ -259,7 +259,8 @@ class Clusters(Transfers):
         self.assertEqual((target.call("KEYS", "*"), target.call("GET", "list")), ([b"list"], b"old"))
         self.assertEqual(self.node.call("LLEN", "list"), 14000)
         target.call("CONFIG", "SET", "proto-max-bulk-len", "512mb")
-        self.check_migrated(target, ["list"], "REPLACE")
+        self.node.call(*migrate(target, "list", "REPLACE"), timeout=170)
+        self.assertEqual((self.node.call("EXISTS", "list"), target.call("LLEN", "list")), (0, 14000))
 
 
 class Upgrade(Transfers):
