@@ -61,8 +61,11 @@ std::vector<std::string> SurveyedNode::question() const {
 }
 
 void SurveyedNode::take_answer(std::string_view reply) {
-    const ReplyTree answer = reply_tree(reply);
+    ReplyTree answer = reply_tree(reply);
     if (answer.is_error("NOREPLICAS")) return;
+    // The rest of this error repeats the question.
+    if (answer.is_error("ERR unknown command"))
+        answer.text.resize(std::min(answer.text.find(','), answer.text.size()));
     if (answer.kind == '-') {
         contact = answer.is_error("NOPERM") || answer.is_error("ERR") ? Contact::refused : Contact::silent;
         failure = "answers \"" + short_text_of(answer) + "\"";

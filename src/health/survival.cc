@@ -33,8 +33,9 @@ bool check_member(const SurveyedNode& node, HealthFindings& findings) {
         return true;
     }
     if (node.contact == SurveyedNode::Contact::refused)
-        findings.add(Severity::unchecked, HealthCheck::members, fmt::format("The node {}.", node.failure),
-                     "Ask as a user who may run INFO and TORC.ON.", node.address);
+        findings.add(Severity::unchecked, HealthCheck::members,
+                     fmt::format("The node could not be asked: the cluster {}.", node.failure),
+                     "Ask a node of this release, as a user who may run INFO and TORC.ON.", node.address);
     if (is_catching_up(node))
         findings.add(Severity::warning, HealthCheck::members,
                      "The node is catching up with the other replicas.",

@@ -143,6 +143,8 @@ class Monitoring(unittest.TestCase):
             with self.assertRaisesRegex(ErrorReply, "NOPERM.*'info'"):
                 bob.call("TORC.ON", other, "INFO")
 
+        first.call("CONFIG", "SET", "key-policy", "<b>bold</b> siblings=lww")
+        first.call("GET", HOSTILE[0])
         browser = Browser(find_chromium(), os.path.join(self.root, "profile"))
         self.addCleanup(browser.close)
         browser.open(f"http://127.0.0.1:{port}/")
@@ -155,8 +157,6 @@ class Monitoring(unittest.TestCase):
             wait_for("it tracks hot keys", lambda node=node: node.call("HOTKEYS", "GET"))
         first.call("SET", HOSTILE[0], "<b>bold</b>")
         browser.wait_for("document.querySelectorAll('#hot tbody tr').length === 2")
-        first.call("CONFIG", "SET", "key-policy", "<b>bold</b> siblings=lww")
-        first.call("GET", HOSTILE[0])
         browser.wait_for("document.getElementById('verdict').innerText.includes('would survive the loss of any')")
         browser.wait_for("document.getElementById('findings').innerText.includes('<b>bold</b>')")
         browser.wait_for("document.getElementById('hit-rate').innerText.includes('% of')")
