@@ -6,6 +6,7 @@
 #include "base/bytes/byte_writer.h"
 #include "base/bytes/coding.h"
 #include "base/hashing/hash.h"
+#include "engine/format/batch_header.h"
 
 namespace torc {
 namespace {
@@ -130,7 +131,8 @@ std::optional<RecordView> parse_record(std::string_view bytes, uint64_t director
     if (expiry != 0) view.expire_at_ms = load_le<int64_t>(bytes.data() + kHeader);
     view.padded_size = format::aligned(full_size(header));
     if (view.kind == RecordKind::batch) {
-        view.batch_bytes = header.value_length;
+        view.slot = 0;
+        view.batch_bytes = format::batch_bytes_of(header);
         view.batch_count = header.key_length;
         return view;
     }

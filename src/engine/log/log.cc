@@ -20,6 +20,7 @@
 #include "base/crash_point.h"
 #include "base/io/repeated_warning.h"
 #include "base/spin_lock.h"
+#include "engine/format/batch_header.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
@@ -38,11 +39,8 @@ struct BatchRecord {
 };
 
 BatchRecord make_batch_record(size_t count, size_t bytes_that_follow) {
-    TORC_CHECK(bytes_that_follow <= UINT32_MAX);
-    format::RecordHeader header{};
-    header.kind = static_cast<uint8_t>(format::RecordKind::batch);
-    header.key_length = static_cast<uint32_t>(count);
-    header.value_length = static_cast<uint32_t>(bytes_that_follow);
+    TORC_CHECK(bytes_that_follow <= format::kMaxBatchBytes);
+    const format::RecordHeader header = format::batch_header(count, bytes_that_follow);
     BatchRecord record;
     std::memcpy(record.bytes, &header, sizeof header);
     record.pre_hash = record_pre_hash(record.bytes);
@@ -262,11 +260,12 @@ Lsn Log::append(LogBatch& batch, int64_t now_ms) {
     const Lsn first = (static_cast<Lsn>(now_ms) << 16) > last ? core.dated(last + 1, now_ms) : last + 1;
     last = first + count - 1;
     const uint64_t start = segment.appended + prefix;
-    for (size_t i = 0; i < count; ++i) {
+    for (size_t i = 0, offset = 0; i < count; ++i) {
         LogBatch::Change& change = batch.changes_[i];
         change.lsn = first + i;
-        change.address = LogAddress::of(segment.ticket.place, start + change.offset);
-        stamp_record(batch.bytes_.data() + change.offset, change.pre_hash, directory_id, change.lsn);
+        change.address = LogAddress::of(segment.ticket.place, start + offset);
+        stamp_record(batch.bytes_.data() + offset, change.pre_hash, directory_id, change.lsn);
+        offset += change.size;
     }
     if (several) {
         stamp_record(opener.bytes, opener.pre_hash, directory_id, last);

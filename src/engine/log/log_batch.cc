@@ -27,7 +27,7 @@ void LogBatch::mark_in_batch(Change& change, bool in_batch) {
 }
 
 void LogBatch::drop_last() {
-    bytes_.resize(changes_.back().offset);
+    bytes_.resize(bytes_.size() - changes_.back().size);
     changes_.pop_back();
     if (changes_.size() == 1) mark_in_batch(changes_.front(), false);
 }

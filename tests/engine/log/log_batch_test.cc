@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "engine/format/batch_header.h"
 #include "engine/format/record_codec.h"
 #include "engine/log/segment_set_writer.h"
 #include "tests/engine/log_fixture.h"
@@ -130,6 +131,15 @@ TEST(LogBatch, SeveralChangesAreMarkedAndFramed) {
         ASSERT_TRUE(member);
         EXPECT_EQ(member->flags, format::kInBatch);
         EXPECT_EQ(member->lsn, batch.change(i).lsn);
+    }
+}
+
+TEST(LogBatch, ABatchRecordHoldsLengthsAbove32Bits) {
+    for (const uint64_t length : {uint64_t{1} << 32, (uint64_t{5} << 32) + 96, format::kMaxBatchBytes}) {
+        const format::RecordHeader header = format::batch_header(2, length);
+        std::string bytes(reinterpret_cast<const char*>(&header), sizeof header);
+        stamp_record(bytes.data(), record_pre_hash(bytes.data()), kDirectory, 7);
+        EXPECT_EQ(parse_record(bytes, kDirectory).value_or(RecordView{}).batch_bytes, length);
     }
 }
 
