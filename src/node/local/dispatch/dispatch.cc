@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -188,6 +189,16 @@ bool log_has_room(const WorkerCore& worker, const ClientCore& client, const Comm
     if (growth != Log::Growth::waits) return true;
     if (worker.node.maintenance_wanted) worker.node.maintenance_wanted();
     return false;
+}
+
+/// The changes of a script or transaction share one log frame, and on a cluster one message. Each limit is
+/// half of what those hold, which leaves room for the last write.
+bool refuses_further_write(const WorkerCore& worker, const CommandSpec& spec, ReplyWriter& reply) {
+    const size_t limit = worker.coordinator != nullptr ? kSizeLimits.command_bytes : size_t{32} << 30;
+    if (std::max(worker.batch.byte_size(), worker.run.changes.size()) <= limit || (spec.flags & kWrite) == 0)
+        return false;
+    reply.error(fmt::format("ERR a script or transaction can't write more than {} GB", limit >> 30));
+    return true;
 }
 
 bool needs_no_locks(const CommandSpec& spec) {
@@ -620,7 +631,7 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     const ReplyRoom room = source.empty() ? room_of_reply(client) : ReplyRoom{most_bytes};
     const ReplyBound errors_fit(client.reply, SIZE_MAX);
     try {
-        run_row<false>(worker, client, spec, args, room);
+        if (!refuses_further_write(worker, spec, client.reply)) run_row<false>(worker, client, spec, args, room);
     } catch (const PageIsDamaged&) {
         pages.undo_step();
         worker.run.news.take_back();

@@ -355,11 +355,6 @@ bool fits_one_cell(const WorkerCore& worker, DbId db, const CommandSpec& spec, A
     const bool copies_first_key =
         (spec.categories & kCatKeyspace) != 0 && (spec.flags & kMovableKeys) == 0 &&
         (spec.keys.size() == 2 || (spec.keys.size() == 1 && (spec.flags & kOtherDb) != 0));
-    if (__builtin_expect(worker.batch.byte_size() > kSizeLimits.command_bytes, 0) &&
-        (copies_first_key || (spec.flags & kDenyOom) != 0)) {
-        why = fmt::format("ERR a script or transaction can't write more than {} MB", kSizeLimits.command_bytes >> 20);
-        return false;
-    }
     if (!copies_first_key) return true;
     Store& store = worker.run.store;
     const CellName name = worker.run.databases.name_of(db, args[1]);
