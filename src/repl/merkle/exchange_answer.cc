@@ -41,7 +41,7 @@ class Answerer {
 
     std::string operator()(const RangesRequest& request);
     std::string operator()(const PushRequest& request);
-    std::string operator()(const PullRequest& request);
+    std::optional<std::string> operator()(const PullRequest& request);
 
   private:
     static SlotId slot_of(ShardId shard, unsigned i) {
@@ -123,7 +123,7 @@ std::string Answerer::operator()(const PushRequest& request) {
     return reply.merged == 0 ? kLater : encode(reply);
 }
 
-std::string Answerer::operator()(const PullRequest& request) {
+std::optional<std::string> Answerer::operator()(const PullRequest& request) {
     PullReply reply;
     std::vector<std::string> cells(request.keys.size());
     for (size_t i = 0; i < request.keys.size(); ++i) {
@@ -135,9 +135,10 @@ std::string Answerer::operator()(const PullRequest& request) {
         }
         PulledCell pulled;
         if (read == ExchangeCopy::Read::found) {
-            const bool too_large = request.keys[i].size() + cell.size() > copy_.max_item_bytes();
-            pulled.kind = too_large ? PulledCell::Kind::too_large : PulledCell::Kind::found;
-            if (!too_large) pulled.cell = cell;
+            // After Kind::too_large, an older release would count its copy as complete without the key.
+            if (request.keys[i].size() + cell.size() > copy_.max_item_bytes()) return std::nullopt;
+            pulled.kind = PulledCell::Kind::found;
+            pulled.cell = cell;
         }
         if (!reply.cells.empty() && bytes_ + pulled.cell.size() > Exchange::kPageBytes) break;
         bytes_ += pulled.cell.size();
@@ -151,7 +152,7 @@ std::string Answerer::operator()(const PullRequest& request) {
 std::optional<std::string> answer_exchange(ExchangeCopy& copy, std::string_view request) {
     const auto parsed = parse_exchange_request(request);
     if (!parsed) return std::nullopt;
-    return std::visit(Answerer(copy), *parsed);
+    return std::visit<std::optional<std::string>>(Answerer(copy), *parsed);
 }
 
 }  // namespace torc

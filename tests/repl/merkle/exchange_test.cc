@@ -7,6 +7,7 @@
 
 #include "base/random/rng.h"
 #include "cluster/wire/slots.h"
+#include "repl/merkle/exchange_message.h"
 #include "tests/repl/fake_exchange_copy.h"
 
 namespace torc {
@@ -389,14 +390,21 @@ TEST(Exchange, ACellAboveThePeersLimitStaysAndIsCounted) {
     a.item_limit = b.item_limit = 1000;
     const std::string huge(1000, 'H');
     a.set("{tag}mine", huge);
-    b.set("{tag}theirs", huge);
     a.set("{tag}small", "s");
     Exchange exchange(a, kShard);
     ASSERT_EQ(run(exchange, b), State::done);
-    EXPECT_EQ(exchange.stats().too_large, 2u);
+    EXPECT_EQ(exchange.stats().too_large, 1u);
     EXPECT_EQ(b.cell("{tag}small"), "s");
     EXPECT_EQ(b.cell("{tag}mine"), "");
-    EXPECT_EQ(a.cell("{tag}theirs"), "");
+}
+
+TEST(Exchange, APullAboveThePeersLimitIsRefused) {
+    FakeExchangeCopy copy;
+    copy.set("{tag}huge", std::string(1000, 'H'));
+    const std::string request = encode(PullRequest{.shard = kShard, .keys = {"{tag}huge"}});
+    EXPECT_TRUE(answer_exchange(copy, request));
+    copy.item_limit = 1000;
+    EXPECT_FALSE(answer_exchange(copy, request));
 }
 
 // 32-byte keys that begin with the first word of XXH3's secret: its first product is zero, so the 8 bytes
