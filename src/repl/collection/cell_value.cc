@@ -145,11 +145,17 @@ std::string_view concatenated_filters(const Cell& cell) {
 
 size_t drop_lowest_values(Cell& cell, size_t max) {
     max = std::max<size_t>(max, 1);
-    if (cell.siblings.size() <= max) return 0;
+    // A record and a message hold 4 GB. This is 100 of the largest values that bus version 9 takes.
+    constexpr size_t kMaxBytes = size_t{3200} << 20;
+    size_t bytes = 0;
+    for (const Sibling& sibling : cell.siblings) bytes += sibling.bytes.size();
+    if (cell.siblings.size() <= max && bytes <= kMaxBytes) return 0;
     std::vector<const Sibling*> values = ranked_values(cell);
     std::erase_if(values, [](const Sibling* value) { return value->type == ValueType::bloom; });
-    if (values.size() <= max) return 0;
-    const Dot last = values[max - 1]->dot;
+    size_t kept = values.size();
+    while (kept > max || (kept > 1 && bytes > kMaxBytes)) bytes -= values[--kept]->bytes.size();
+    if (kept == values.size()) return 0;
+    const Dot last = values[kept - 1]->dot;
     const auto is_dropped = [&](const Sibling& sibling) {
         return !sibling.nil && sibling.type != ValueType::bloom && ranks_before(last, sibling.dot);
     };
