@@ -27,13 +27,14 @@ class WriteLimit : public ClusterFixture {
         Connection& connection = connect();
         connection("MULTI\r\nSET k v\r\nECHO read");
         WorkerCore& worker = workers[0]->core();
-        ClientCore* client = nullptr;
+        const ClientState* client = nullptr;
         worker.node.clients.for_each([&](ClientState& state) {
-            if (state.in_multi) client = &worker.node.clients.core_of(state);
+            if (state.in_multi) client = &state;
         });
         ASSERT_NE(client, nullptr);
         edit_a_page(gigabytes);
-        for (const QueuedCommand& queued : client->state->queue) run_queued(worker, *client, queued);
+        for (const QueuedCommand& queued : client->queue)
+            run_queued(worker, worker.node.clients.core_of(*client), queued);
         worker.run.store.commit(worker.batch);
         EXPECT_EQ(connection("DISCARD"), "-ERR a script or transaction can't write more than " +
                                              std::to_string(gigabytes) + " GB\r\n$4\r\nread\r\n+OK\r\n");
