@@ -44,15 +44,16 @@ void Alarm::wait(std::chrono::milliseconds timeout) {
         (void)!::read(fd_.get(), &rings, sizeof rings);
 }
 
-Result<ServerSocket> connect_to(const ServerAddress& address) {
+Result<ServerSocket> connect_to(const ServerAddress& address, ServerSocket::Time timeout) {
     const std::string& text = address.host_and_port;
     const size_t colon = text.rfind(':');
     if (colon == std::string::npos || colon == 0 || colon + 1 == text.size())
         return fail(ErrorKind::invalid, fmt::format("'{}' is not HOST:PORT", text));
     std::string host = text.substr(0, colon);
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-    auto socket = ServerSocket::connect(host, text.substr(colon + 1),
-                                        {address.tls, address.tls_name, kConnectTimeout, nullptr});
+    auto socket =
+        ServerSocket::connect(host, text.substr(colon + 1),
+                              {address.tls, address.tls_name, std::min(timeout, kConnectTimeout), nullptr});
     if (!socket) return fail(socket.error().kind, fmt::format("{}: {}", text, socket.error().message));
     return socket;
 }

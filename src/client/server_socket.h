@@ -98,7 +98,8 @@ struct ServerAddress {
     std::string tls_name = {};                        // for SNI; may be empty
 };
 
-/// Connects with a timeout of ten seconds. The error names the address.
-Result<ServerSocket> connect_to(const ServerAddress& address);
+/// Connects with this timeout, or with ten seconds if that is less. The error names the address.
+Result<ServerSocket> connect_to(const ServerAddress& address,
+                                ServerSocket::Time timeout = ServerSocket::kNoTimeout);
 
 }  // namespace torc

@@ -61,7 +61,7 @@ Result<std::unique_ptr<DirectoryLock>> lock_at_rest(const std::string& directory
 
 Result<CommandPipe> connect_as(const std::string& user, const ServerAddress& address,
                                ServerSocket::Time timeout) {
-    auto socket = connect_to(address);
+    auto socket = connect_to(address, timeout);
     if (!socket) return fail(socket.error());
     socket->set_timeout(timeout);
     CommandPipe pipe(std::move(*socket));

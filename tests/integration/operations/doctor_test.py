@@ -9,8 +9,10 @@ import http.client
 import json
 import os
 import pathlib
+import socket
 import subprocess
 import sys
+import time
 import unittest
 
 from harness.certificates import Authority
@@ -53,6 +55,16 @@ class Doctor(unittest.TestCase):
         for options in ("--ignore nothing", "--timeout 0", "--cacert file"):
             self.assertEqual(self.doctor(node.port, *options.split(), password=None).returncode, 2)
         self.assertIn("no AUTH command", self.doctor(node.port).stderr)
+
+    def test_the_timeout_covers_connecting(self):
+        port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+
+        def gives_up_early():
+            began = time.monotonic()
+            self.assertIn("no answer in time", self.doctor(port, "--tls", "--insecure", "--timeout", "1").stderr)
+            return time.monotonic() - began < 10
+
+        wait_for("it gives up before the usual ten seconds", gives_up_early)
 
     def test_a_cluster(self):
         cluster = Cluster(SERVER, self.root, [*PATIENT, "--requirepass", SECRET, "--cluster-secret", SECRET])
