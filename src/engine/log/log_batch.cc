@@ -11,25 +11,25 @@ void LogBatch::clear() {
 }
 
 size_t LogBatch::add(RecordFields fields) {
-    if (changes_.size() == 1) mark_in_batch(changes_.front(), true);
+    if (changes_.size() == 1) mark_first(true);
     if (!changes_.empty()) fields.flags = format::kInBatch;
     const auto offset = bytes_.size();
     const uint32_t size = encode_record(bytes_, fields);
-    changes_.push_back({static_cast<uint32_t>(offset), size, record_pre_hash(bytes_.data() + offset), 0, {}});
+    changes_.push_back({size, record_pre_hash(bytes_.data() + offset), 0, {}});
     return changes_.size() - 1;
 }
 
-void LogBatch::mark_in_batch(Change& change, bool in_batch) {
-    char* record = bytes_.data() + change.offset;
+void LogBatch::mark_first(bool in_batch) {
+    char* record = bytes_.data();
     char& flags = record[offsetof(format::RecordHeader, flags)];
     flags = static_cast<char>(in_batch ? flags | format::kInBatch : flags & ~format::kInBatch);
-    change.pre_hash = record_pre_hash(record);
+    changes_.front().pre_hash = record_pre_hash(record);
 }
 
 void LogBatch::drop_last() {
     bytes_.resize(bytes_.size() - changes_.back().size);
     changes_.pop_back();
-    if (changes_.size() == 1) mark_in_batch(changes_.front(), false);
+    if (changes_.size() == 1) mark_first(false);
 }
 
 size_t LogBatch::add_put(SpaceId db, const KeyRef& key, ValueType type, const std::string_view& value,

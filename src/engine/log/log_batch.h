@@ -23,7 +23,6 @@ namespace torc {
 class LogBatch {
   public:
     struct Change {
-        uint32_t offset;     // of the record in bytes()
         uint32_t size;       // padded bytes
         uint64_t pre_hash;   // hash of header and key without the LSN
         Lsn lsn = 0;         // set by Log::append
@@ -52,7 +51,7 @@ class LogBatch {
   private:
     friend class Log;
     size_t add(RecordFields fields);
-    void mark_in_batch(Change& change, bool in_batch);
+    void mark_first(bool in_batch);
 
     std::string bytes_;
     std::vector<Change> changes_;

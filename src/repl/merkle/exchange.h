@@ -96,8 +96,8 @@ class Exchange {
     std::unique_ptr<Impl> impl_;
 };
 
-/// The responder's side: nothing when the request makes no sense; an empty string when it can't be answered
-/// at the moment (the caller tries again, or drops it).
+/// The responder's side: nothing when the request makes no sense or asks for too large a cell; an empty
+/// string when it can't be answered at the moment (the caller tries again, or drops it).
 std::optional<std::string> answer_exchange(ExchangeCopy& copy, std::string_view request);
 
 }  // namespace torc

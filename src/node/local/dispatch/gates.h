@@ -59,8 +59,7 @@ bool lasting_gates_are_open(const NodeCore& node, const ClientState& client);
 bool may_run_meanwhile(const GateInput& in, std::string& why);
 /// A large flush serves other clients in the same way. It ends by itself, so the rest wait instead of getting BUSY.
 bool waits_for_flush(const GateInput& in);
-/// On a cluster, under the command's locks: whether what RENAME or COPY would write is small enough to travel whole,
-/// and whether the log frame has room for another write.
+/// On a cluster, under the command's locks: whether what RENAME or COPY would write is small enough to travel whole.
 bool fits_one_cell(const WorkerCore& worker, DbId db, const CommandSpec& spec, Args args, std::string& why);
 /// The same for a command inside another one that has passed: under locks, so nothing is evicted for it.
 bool may_run_inside(const GateInput& in, std::string& why);
