@@ -23,10 +23,10 @@ set(differences ${CMAKE_CURRENT_SOURCE_DIR}/differences.txt)
 torc_test(FULL NAME compat.reference-against-itself LABELS compat COMMAND redis-tests --server redis-server ${cases})
 if(TARGET torc-server)
   torc_test(NAME compat.cases LABELS compat TIMEOUT 600 ALSO asan
-    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --differences ${differences} ${cases})
+    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --timeout-ms 30000 --differences ${differences} ${cases})
   torc_test(NAME compat.cluster-of-one LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes
-      --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt ${cases})
+      --timeout-ms 30000 --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt ${cases})
   # The data types; README.md has the command for all cases.
   torc_test(NAME compat.cluster-of-three LABELS compat TIMEOUT 600
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes --peers 2
