@@ -128,6 +128,15 @@ class LargeCollections : public SimClusterFixture {
     int number_ = 0;
 };
 
+TEST_F(LargeCollections, ATransactionSendsADelta) {
+    begin();
+    fill("'RPUSH', k, i");
+    call(0, "MULTI\r\nRPUSH {0} last\r\nEXEC");
+    cluster_.run_for(100 * kMs);
+    EXPECT_EQ(on_all("LINDEX {0} -1"), "$4\r\nlast\r\n");
+    EXPECT_EQ(sent_whole(), 0U);
+}
+
 TEST_F(LargeCollections, OneElementCostsSomeHundredBytesOnTheBus) {
     begin();
     fill("'HSET', k, 'field' .. i, i");

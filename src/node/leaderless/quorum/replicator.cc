@@ -83,6 +83,7 @@ bool changes_cover_reads(const CommandSpec& spec, const RunningCommand& run) {
 
 void Replicator::ran(ClientCore& client, const Prepared& command, Args args, const Reply& reply) {
     RunningCommand& run = peers_.local.run();
+    if (runs_queue(*command.spec)) run.known.clear();  // EXEC has freed the queue that holds their names
     if (__builtin_expect(!run.expired.empty(), 0)) delete_expired_keys();
     const bool has_read_quorum = std::exchange(client.cluster.attempt.joined, false);
     if (run.changes.empty()) {
