@@ -203,6 +203,7 @@ void append_message(std::string& frame, const SubscribersMessage& message) {
     append_le<uint64_t>(frame, message.source.link);
     append_le<uint16_t>(frame, message.source.thread);
     append_le<uint64_t>(frame, message.number);
+    append_le<uint8_t>(frame, message.has_cluster_clients ? 1 : 0);
     for (const SubscribersMessage::Entry& entry : message.entries) {
         append_le<uint8_t>(frame, entry.kind);
         append_le<uint32_t>(frame, static_cast<uint32_t>(entry.added));
@@ -522,7 +523,7 @@ std::optional<WrittenMessage> decode_written(std::string_view body) {
 
 std::optional<SubscribersMessage> decode_subscribers(std::string_view body) {
     WireReader reader(body);
-    SubscribersMessage message{{reader.u64(), reader.u64(), reader.u16()}, reader.u64(), {}};
+    SubscribersMessage message{{reader.u64(), reader.u64(), reader.u16()}, reader.u64(), {}, reader.flag()};
     while (reader.ok() && reader.left() != 0) {
         const auto kind = static_cast<uint8_t>(reader.varint(SubscribersMessage::kKinds - 1));
         message.entries.push_back({kind, static_cast<int32_t>(reader.u32()), read_string(reader)});

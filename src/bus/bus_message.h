@@ -241,6 +241,7 @@ struct SubscribersMessage {
     Source source;
     uint64_t number = 0;  // unless 0, the receiver confirms it
     std::vector<Entry> entries;
+    bool has_cluster_clients = false;  // one has read the slot map, on any node
     static constexpr uint8_t kKinds = 3;
     static constexpr uint16_t kSince = 10;
 };

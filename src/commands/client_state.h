@@ -84,6 +84,7 @@ struct ClientState {
     int64_t created_ms = 0;
     int fd = -1;
     bool local = false;  // unix socket or loopback, for enable-debug-command local and protected-mode
+    bool is_http = false;  // it runs the commands of an HTTP request
     PortView port_view = PortView::mixed;  // also `mixed` on a single server, and inside the process
     uint64_t source_epoch = 0;  // it brings what a followed server sends (FollowBoard::epoch()); 0: it doesn't
 

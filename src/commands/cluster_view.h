@@ -190,6 +190,8 @@ class ClusterView {
     virtual std::vector<ClusterLink> links() const = 0;
     /// For each slot, the keys of all databases that this node has a copy of.
     virtual std::vector<uint64_t> keys_by_slot() const = 0;
+    /// Records that a cluster client has read the slot map. Any thread.
+    virtual void note_cluster_client() = 0;
 
     /// Tells all other live nodes, for who listens there. Any thread; it goes out soon, at most once to each.
     virtual void publish(const ClientState& from, ChannelKind kind, std::string_view channel,

@@ -130,6 +130,10 @@ void ClusterFace::ask_workers(ClusterFigures& figures) const {
     }
 }
 
+void ClusterFace::note_cluster_client() {
+    node_.channels.note_cluster_client();
+}
+
 /// One worker sends all that a connection publishes, so that it stays in order.
 void ClusterFace::publish(const ClientState& from, ChannelKind kind, std::string_view channel,
                           std::string_view message) {

@@ -21,6 +21,7 @@ class ClusterFace final : public ClusterView {
     ConsensusFigures consensus() const override;
     std::vector<ClusterLink> links() const override;
     std::vector<uint64_t> keys_by_slot() const override;
+    void note_cluster_client() override;
 
     void publish(const ClientState& from, ChannelKind kind, std::string_view channel,
                  std::string_view message) override;

@@ -32,6 +32,7 @@ class FakeCluster final : public ClusterView {
     ConsensusFigures consensus() const override { return groups; }
     std::vector<ClusterLink> links() const override { return connections; }
     std::vector<uint64_t> keys_by_slot() const override { return slot_keys; }
+    void note_cluster_client() override {}
 
     void publish(const ClientState&, ChannelKind, std::string_view channel, std::string_view message) override {
         asked.push_back(fmt::format("publish {} {}", channel, message));

@@ -54,6 +54,7 @@ class SubscribersOfOnePort : public SubscribersFixture {
 };
 
 TEST_F(SubscribersOfOnePort, TheSwitchCountsAllNodesAndRepeatsNoEvent) {
+    ask(1, "CLUSTER SLOTS");
     on_each_node("SUBSCRIBE news");
     on_each_node("PSUBSCRIBE n*");
     on_each_node("SSUBSCRIBE news");
@@ -85,6 +86,16 @@ TEST_F(SubscribersOfOnePort, TheSwitchCountsAllNodesAndRepeatsNoEvent) {
     for (const Connection& client : on_each_node("CONFIG SET cluster-keyspace-scope node"))
         EXPECT_EQ(ask(client, {"PUBSUB NUMSUB news", "READONLY", "PUBSUB NUMSUB news"}),
                   numsub(1) + "+OK\r\n" + numsub(1));
+}
+
+TEST_F(SubscribersOfOnePort, PlainClientsOnEveryNodeSeeOneServerAfterTheSwitch) {
+    ask(connect(0), {"CLUSTER NODES", "CLIENT SETNAME torc-tool", "CLUSTER SLOTS"});
+    const auto listeners = on_each_node("SUBSCRIBE news __keyevent@0__:set");
+    const auto askers = on_each_node("PUBSUB NUMSUB news");
+    switch_to_one_coordinator();
+    ask(0, "SET k v");
+    EXPECT_EQ(take_messages(listeners), 3U);
+    for (const Connection& client : askers) EXPECT_EQ(ask(client, {"PUBSUB NUMSUB news"}), numsub(3));
 }
 
 TEST_F(SubscribersOfOnePort, CountsFollowConnectionsLinksAndNodes) {

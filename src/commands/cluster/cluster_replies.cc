@@ -92,6 +92,10 @@ bool takes_replicas_from_lines(const ClientState& client) {
     return client.name == "lettuce#ClusterTopologyRefresh";
 }
 
+bool is_admin_tool(const ClientState& client) {
+    return client.is_http || client.name == kToolClientName;
+}
+
 /// A name that no node has, the same whoever is asked.
 std::string name_as_replica(const ClusterNode& node, const ClusterNode& master) {
     return node_name(hash64(node_name(node.id), master.id));
@@ -128,6 +132,7 @@ void cluster_info(Call& call, ClusterView& view) {
 }
 
 void cluster_slots(Call& call, ClusterView& view) {
+    if (!is_admin_tool(call.client)) view.note_cluster_client();
     const ClusterPicture picture = view.picture();
     const ClusterMap map(picture);
     const LiveSettings& live = call.node.config().live;
@@ -151,6 +156,7 @@ void cluster_slots(Call& call, ClusterView& view) {
 }
 
 void cluster_shards(Call& call, ClusterView& view) {
+    if (!is_admin_tool(call.client)) view.note_cluster_client();
     const ClusterPicture picture = view.picture();
     const std::vector<ShownShard> shards = ClusterMap(picture).shards();
     const EndpointType type = call.node.config().live.preferred_endpoint();
@@ -171,6 +177,7 @@ void cluster_shards(Call& call, ClusterView& view) {
 }
 
 void cluster_nodes(Call& call, ClusterView& view) {
+    if (takes_replicas_from_lines(call.client)) view.note_cluster_client();
     const ClusterPicture picture = view.picture();
     const ClusterMap map(picture);
     std::string text;

@@ -51,6 +51,7 @@ bool SubscriberSync::on_message(PeerLink& link, const BusFrameReader::Message& m
     if (!changes) return false;
     incoming_[link.number] = changes->source;
     worker_.node.channels.remote().apply(link.peer, *changes);
+    if (changes->has_cluster_clients) worker_.node.channels.note_cluster_client();
     if (changes->number != 0) append_message(links_.frame_of(link), ConfirmMessage{changes->number});
     return true;
 }
@@ -117,6 +118,7 @@ void SubscriberSync::send_all() {
 void SubscriberSync::send_some(PeerLink& link, Outgoing& to) {
     SubscribersMessage message;
     message.source = {worker_.node.cluster->actor, link.number, static_cast<uint16_t>(worker_.index)};
+    message.has_cluster_clients = worker_.node.channels.has_cluster_clients();
     auto next = to.unsent.begin();
     for (size_t bytes = 0; next != to.unsent.end() && bytes < kSubscribersMessageBytes; ++next) {
         const auto& [kind, name] = next->first;

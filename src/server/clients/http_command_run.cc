@@ -19,6 +19,7 @@ void HttpCommandRun::start(const Adopt& adopt, const ClientState& visitor,
         return finish(plain_answer(503, "Can't open an internal connection: too many open files"));
     socket_.assign({AF_UNIX, 0}, ends[0]);
     auto client = std::make_unique<ClientState>();
+    client->is_http = true;
     client->address = visitor.address;
     client->local_address = visitor.local_address;
     client->local = visitor.local;

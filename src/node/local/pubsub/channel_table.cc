@@ -178,7 +178,7 @@ void ChannelTable::follow(const Cluster& cluster) {
     remote_.set_live_peers(cluster.live_peers);
     const bool was_one_redis =
         is_one_redis_.exchange(cluster.has_one_coordinator || cluster.has_cluster_port);
-    if (!was_one_redis && cluster.has_one_coordinator && !cluster.live_peers.empty())
+    if (!was_one_redis && cluster.has_one_coordinator && has_cluster_clients() && !cluster.live_peers.empty())
         mark_listeners_on_every_node();
 }
 

@@ -53,6 +53,9 @@ class ChannelTable final : public Channels {
     void follow(const Cluster& cluster);
     /// True if the usual port counts the subscribers of all nodes, and publishes the events of all keys.
     bool is_one_redis() const { return is_one_redis_.load(std::memory_order_relaxed); }
+    /// Records that a client has read the slot map, on any node. Until then all clients count as plain ones.
+    void note_cluster_client() { has_cluster_clients_.store(true); }
+    bool has_cluster_clients() const { return has_cluster_clients_.load(); }
     RemoteSubscribers& remote() { return remote_; }
     /// Delivers a keyspace event of a command that ran on the peer.
     void publish_event_of(NodeId peer, std::string_view channel, std::string_view message);
@@ -85,7 +88,7 @@ class ChannelTable final : public Channels {
     mutable std::shared_mutex mutex_;
     Table tables_[kChannelKinds];
     Cluster cluster_;
-    std::atomic<bool> is_one_redis_{false};
+    std::atomic<bool> is_one_redis_{false}, has_cluster_clients_{false};
     RemoteSubscribers remote_;
 };
 
