@@ -98,6 +98,14 @@ TEST_F(SubscribersOfOnePort, PlainClientsOnEveryNodeSeeOneServerAfterTheSwitch) 
     for (const Connection& client : askers) EXPECT_EQ(ask(client, {"PUBSUB NUMSUB news"}), numsub(3));
 }
 
+TEST_F(SubscribersOfOnePort, AClientWithTheOldSlotMapStillAddsUpItsPrimaries) {
+    on_each_node("SUBSCRIBE news");
+    ask(1, "CLUSTER SLOTS");
+    const auto primaries = on_each_node("PING");
+    switch_to_one_coordinator();
+    for (const Connection& primary : primaries) EXPECT_EQ(ask(primary, {"PUBSUB NUMSUB news"}), numsub(1));
+}
+
 TEST_F(SubscribersOfOnePort, CountsFollowConnectionsLinksAndNodes) {
     switch_to_one_coordinator();
     const Connection first = connect(1), second = connect(1), third = connect(1);

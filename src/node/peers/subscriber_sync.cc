@@ -103,7 +103,8 @@ void SubscriberSync::on_link_down(const PeerLink& link) {
 
 void SubscriberSync::send_all() {
     const auto is_behind = [this](const Outgoing& to) {
-        return !to.unsent.empty() || to.asked != last_held_ || to.must_replace;
+        return !to.unsent.empty() || to.asked != last_held_ || to.must_replace ||
+               to.knows_of_cluster_clients != worker_.node.channels.has_cluster_clients();
     };
     has_unsent_ = false;
     for (auto& [number, to] : outgoing_) {
@@ -119,6 +120,7 @@ void SubscriberSync::send_some(PeerLink& link, Outgoing& to) {
     SubscribersMessage message;
     message.source = {worker_.node.cluster->actor, link.number, static_cast<uint16_t>(worker_.index)};
     message.has_cluster_clients = worker_.node.channels.has_cluster_clients();
+    to.knows_of_cluster_clients = message.has_cluster_clients;
     auto next = to.unsent.begin();
     for (size_t bytes = 0; next != to.unsent.end() && bytes < kSubscribersMessageBytes; ++next) {
         const auto& [kind, name] = next->first;
@@ -168,6 +170,7 @@ void SubscriberSync::release_replies() {
 
 void SubscriberSync::on_timer() {
     if (worker_.index == 0) follow_topology();  // this node may become the primary under the same topology
+    has_unsent_ |= worker_.node.channels.has_cluster_clients();  // a peer may not know yet
     release_replies();
 }
 

@@ -60,6 +60,7 @@ class SubscriberSync final : public SubscriptionObserver {
         uint64_t asked = 0, confirmed = 0;  // numbers of held replies
         uint64_t missed = 0;                // the last one that left at its deadline
         bool must_replace = false;          // the peer may still count what came by an earlier link
+        bool knows_of_cluster_clients = false;
 
         void add(ChannelKind kind, std::string_view name, int added);
     };

@@ -159,11 +159,12 @@ size_t ChannelTable::size(ChannelKind kind) const {
 }
 
 size_t ChannelTable::listeners(const ClientState& asker, ChannelKind kind, std::string_view name) const {
-    const bool wants_share = expects_own_share(asker, clients_.core_of(asker).thread.live);
+    const ClientCore& core = clients_.core_of(asker);
     const std::shared_lock guard(mutex_);
     const auto found = table(kind).find(name);
     const size_t own = found == table(kind).end() ? 0 : found->second.size();
-    if (wants_share) return own;
+    const bool may_have_old_map = core.feeder == nullptr && asker.id < first_id_after_switch_;
+    if (may_have_old_map || expects_own_share(asker, core.thread.live)) return own;
     // Socket.IO adds up the answers of all nodes that ioredis knows, and ioredis sends READONLY to replicas.
     // The primary's answer has these subscribers already.
     if (cluster_.is_replica && asker.port_view == PortView::mixed && asker.readonly) return 0;
@@ -178,8 +179,11 @@ void ChannelTable::follow(const Cluster& cluster) {
     remote_.set_live_peers(cluster.live_peers);
     const bool was_one_redis =
         is_one_redis_.exchange(cluster.has_one_coordinator || cluster.has_cluster_port);
-    if (!was_one_redis && cluster.has_one_coordinator && has_cluster_clients() && !cluster.live_peers.empty())
+    if (!was_one_redis && cluster.has_one_coordinator && has_cluster_clients() &&
+        !cluster.live_peers.empty()) {
+        first_id_after_switch_ = clients_.next_id();
         mark_listeners_on_every_node();
+    }
 }
 
 void ChannelTable::mark_listeners_on_every_node() {

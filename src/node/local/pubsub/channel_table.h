@@ -88,6 +88,8 @@ class ChannelTable final : public Channels {
     mutable std::shared_mutex mutex_;
     Table tables_[kChannelKinds];
     Cluster cluster_;
+    /// Connections with lower ids may belong to cluster clients that still take every node for a primary.
+    uint64_t first_id_after_switch_ = 0;
     std::atomic<bool> is_one_redis_{false}, has_cluster_clients_{false};
     RemoteSubscribers remote_;
 };
