@@ -72,6 +72,20 @@ class CommandOrder : public ClusterModesFixture {
             cluster_.net.set_clog(b_, slow, 0);
         }
     }
+    /// The reader's node lacks a write of the first key, so that read runs again after the MSET.
+    void expect_reads_in_order() {
+        if (GetParam().is_sharded) return;
+        pipeline(a_, {"MSET first old second old"});
+        cluster_.run_for(20 * kMs);
+        cluster_.net.set_clog(a_, b_, 40 * kMs);
+        pipeline(a_, {"SET first missed"});
+        const Connection reader = block(b_, "GET first\r\nGET second\r\nPING");
+        pipeline(a_, {"MSET first new second new"});
+        EXPECT_TRUE(receives(reader, "PONG"));
+        EXPECT_NE(*reader.received, bulk("new") + bulk("old") + "+PONG\r\n");
+        cluster_.net.set_clog(a_, b_, 0);
+        cluster_.run_for(50 * kMs);
+    }
     void expect_bulk_loads_to_stay_parallel() {
         Lines strings, lists, messages;
         for (int i = 0; i < 30; ++i) {
@@ -165,6 +179,7 @@ class CommandOrder : public ClusterModesFixture {
 
 // One test has all stories, because forming the cluster takes most of the time.
 TEST_P(CommandOrder, IsThatOfOneServer) {
+    expect_reads_in_order();
     expect_signals_after_writes();
     expect_sort_to_see_earlier_writes_only();
     expect_bulk_loads_to_stay_parallel();

@@ -189,6 +189,8 @@ Record* CellStore::force_into_pages(WriteBatch& batch, const KeyRef& key, Record
 }
 
 void CellStore::note_merge(const KeyRef& key, const Record* old, const CellView* next) {
+    std::atomic<uint64_t>& merges = cluster_.cells[key.shard()].merges;
+    merges.store(merges.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
     if (!cluster_.changed_keys.wanted()) return;
     Stamp newest = next != nullptr ? next->newest() : 0;
     if (old != nullptr) {

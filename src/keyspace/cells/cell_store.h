@@ -47,13 +47,13 @@ class CellStore {
     /// the old cell, if the caller has one.
     Record* replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                     const CellView& view, const CellView* of_old = nullptr) {
-        if (__builtin_expect(cluster_.changed_keys.wanted(), 0)) note_merge(key, old, &view);
+        note_merge(key, old, &view);
         return write(batch, key, old, cell, view, of_old);
     }
     /// The same for a command's own write, which the dispatcher reports to caching clients.
     Record* write(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                   const CellView& view, const CellView* of_old = nullptr);
-    /// Tells ChangedKeys that another node's write is about to replace `old`. `next` is null for a deletion.
+    /// Counts another node's write that is about to replace `old`, and tells ChangedKeys. `next` is null for a deletion.
     void note_merge(const KeyRef& key, const Record* old, const CellView* next);
     /// Call it after replace() with each delta that has led to the new cell.
     void note_delta(const KeyRef& key, std::string_view delta) {

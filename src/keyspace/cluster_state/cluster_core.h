@@ -136,7 +136,8 @@ struct ShardCells {
     std::atomic<int64_t> with_expiry{0};
     std::atomic<int64_t> with_siblings{0};     // more values than one
     std::atomic<int64_t> bytes{0};             // of keys and cells
-    std::atomic<int64_t> tombstone_bytes{0};   // of those
+    std::atomic<uint64_t> merges{0};           // changes that no command of this node has made
+    std::atomic<int64_t> tombstone_bytes{0};   // of `bytes`
     std::atomic<int64_t> foreign_since_ms{0};  // since when there has been data of a shard that isn't ours
     DatabaseSizes by_db;
     std::array<std::atomic<int64_t>, kSlotsPerShard> slot_keys{};  // `keys`, by slot % kSlotsPerShard

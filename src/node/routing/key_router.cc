@@ -188,6 +188,7 @@ bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
 ///   - the client watches keys: it must not read something older than what the coordinator watches,
 ///   - earlier commands of the client are on their way there, which it must not overtake,
 ///   - the client has just pushed, and this copy may show an element that is reserved for a blocked client,
+///   - the client pipelines under one coordinator, whose copy alone has all writes in their order,
 ///   - keys are evicted, since the coordinator chooses them by the reads that it sees,
 ///   - any client caches: it could read the old value here after its invalidation, and need another one,
 ///   - replicas differed lately, as they do for a key that is written all the time: each read would run
@@ -199,6 +200,7 @@ bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, S
     if (level == Consistency::one) return replicas.self_owns() && !replicas.self_yields();
     if (peers_.cluster.changed_keys.wanted()) return false;
     const ClientCore& client = in.client;
+    if (peers_.clock.now_ms() < client.cluster.forwards_reads_until_ms) return false;
     if ((in.spec().categories & (kCatList | kCatSortedSet | kCatStream | kCatKeyspace)) != 0 &&
         peers_.clock.now_ms() < client.cluster.may_reserve_until_ms)
         return false;

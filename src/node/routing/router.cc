@@ -109,6 +109,13 @@ inline Routed Router::admit_to_pipeline(const RouteInput& in) {
         in.client.cluster.may_reserve_until_ms = peers_.clock.now_ms() + kLongestReservationMs;
     PipelineOrder& order = in.client.cluster.pipeline;
     const PipelineStep step = pipeline_step_of(in, rules_, peers_.plans, *levels_);
+    // A read of this replica's copy hasn't taken the path to the coordinator. The next ones will.
+    if (!in.client.cluster.reads.empty() && peers_.plans.ring().decides_as_one() &&
+        remote_coordinator_of(peers_.plans.plan(in.client.cluster.reads.back())) != 0) {
+        constexpr int64_t kForwardReadsMs = 1000;
+        in.client.cluster.forwards_reads_until_ms = peers_.clock.now_ms() + kForwardReadsMs;
+        return in.wait_for_replies();
+    }
     if (!in.client.replies->empty()) return order.try_add(step) ? Routed::here : in.wait_for_replies();
     order.begin(step);
     return Routed::here;

@@ -114,16 +114,7 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
     if (reply.digest != read_.digest) {
         peers_.plans.note_mismatch(read_.shard);
         answered_ = true;
-        // The read runs again, after the replicas' copies have been merged.
-        LocalRunner::Task again;
-        again.commands = std::move(read_.command);
-        again.settings.resp3 = read_.resp3;
-        again.settings.db = peers_.local.run().databases.key_of(read_.keys.front()).db;
-        again.settings.must_join = true;
-        again.settings.trace.flags = kTraced;  // its first run was counted
-        again.settings.read_level = static_cast<uint8_t>(read_.level);
-        again.sink = [ticket = ticket_, read = std::move(under_way_)](std::string_view all) { ticket.complete(all); };
-        peers_.runner.defer(std::move(again));
+        run_again();
         return true;
     }
     quorum_.count(asked->place);
@@ -134,6 +125,26 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
         ticket_.complete();
     }
     return over();
+}
+
+void DigestOp::run_again() {
+    auto first = std::make_shared<FirstRead>();
+    first->merges = read_.merges;
+    LocalRunner::Task again;
+    again.commands = std::move(read_.command);
+    again.settings.resp3 = read_.resp3;
+    again.settings.db = peers_.local.run().databases.key_of(read_.keys.front()).db;
+    again.settings.must_join = true;
+    again.settings.first_read = first;
+    again.settings.trace.flags = kTraced;  // its first run was counted
+    again.settings.read_level = static_cast<uint8_t>(read_.level);
+    again.sink = [ticket = ticket_, first, read = std::move(under_way_)](std::string_view reply) {
+        if (first->was_current)
+            ticket.complete();
+        else
+            ticket.complete(reply);
+    };
+    peers_.runner.defer(std::move(again));
 }
 
 bool DigestOp::on_peer_lost(NodeId peer) {

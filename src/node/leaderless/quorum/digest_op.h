@@ -1,5 +1,6 @@
 // A read that has run here and waits for R - 1 other replicas to say that they have the same (their digest
 // over the command's keys is ours). One that has something else makes the command run again, after a join.
+// If this node lacked nothing, the first reply stands, because it is no newer than the replies behind it.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
@@ -48,6 +49,7 @@ class DigestOp final : public BusOp {
         bool may_see_other_shards = false;
         boost::container::small_vector<std::string, 1> keys;
         uint64_t digest = 0;  // of this node's copies of them
+        uint64_t merges = 0;  // as in FirstRead
         PackedCommands command;
         int64_t begun_ns = 0;  // LoopClock::now_ns() when it had run
     };
@@ -83,6 +85,8 @@ class DigestOp final : public BusOp {
     /// For somebody who answers.
     bool waits() const;
     bool over();
+    /// Runs the read again, after the replicas' copies have been merged.
+    void run_again();
 
     PeerLayer& peers_;
     Read read_;

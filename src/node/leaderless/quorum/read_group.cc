@@ -50,6 +50,7 @@ void ReadGroup::add(ClientCore& client, ShardId shard, Args args, std::string_vi
     Read read;
     read.reply = reply;
     read.digest = digest;
+    read.merges = peers_.cluster.cells[shard].merges.load(std::memory_order_relaxed);
     read.command = static_cast<uint32_t>(commands_.bytes().size());
     read.shard = shard;
     read.client = static_cast<uint8_t>(clients_.size() - 1);
@@ -87,6 +88,7 @@ void ReadGroup::go_alone(Read& read, What what) {
     own.resp3 = read.resp3;
     own.keys.push_back(messages_.substr(read.key, read.key_size));
     own.digest = read.digest;
+    own.merges = read.merges;
     size_t at = read.command;
     own.command.add(commands_.take(at));
     own.begun_ns = born_ns_;

@@ -58,6 +58,7 @@ class ReadGroup final : public BusOp {
     struct Read {
         uint64_t reply = 0;
         uint64_t digest = 0;
+        uint64_t merges = 0;   // as in FirstRead
         uint64_t alone = 0;    // number of the DigestOp that it has become; 0: it's one of the group
         uint32_t command = 0;  // where it begins in commands_
         uint32_t key = 0;      // where it begins in messages_

@@ -79,6 +79,13 @@ bool changes_cover_reads(const CommandSpec& spec, const RunningCommand& run) {
     });
 }
 
+uint64_t merges_in_shards_of(const std::vector<KeyRef>& keys, const ClusterCore& cluster) {
+    uint64_t merges = 0;
+    for (const KeyRef& key : keys)
+        merges += cluster.cells[key.shard()].merges.load(std::memory_order_relaxed);
+    return merges;
+}
+
 }  // namespace
 
 void Replicator::ran(ClientCore& client, const Prepared& command, Args args, const Reply& reply) {
@@ -86,6 +93,9 @@ void Replicator::ran(ClientCore& client, const Prepared& command, Args args, con
     if (__builtin_expect(!run.expired.empty(), 0)) delete_expired_keys();
     const bool has_read_quorum = std::exchange(client.cluster.attempt.joined, false);
     if (run.changes.empty()) {
+        if (FirstRead* const first = client.cluster.request.first_read.get();
+            has_read_quorum && first != nullptr)
+            first->was_current = first->merges == merges_in_shards_of(run.known, peers_.cluster);
         // A leader's command has become an entry already, or needs no other copy.
         if (!has_read_quorum && !client.cluster.entry.is_set())
             check_read(client, *command.spec, args, reply);
@@ -228,6 +238,7 @@ void Replicator::compare_digests(ClientCore& client, const CommandSpec& spec, Ar
         read.may_see_other_shards |= key.shard() != shard;
     }
     read.digest = digest;
+    read.merges = merges_in_shards_of(keys, peers_.cluster);
     packer_.pack(read.command, *client.state, spec, args);
     read.begun_ns = peers_.clock.now_ns();
     DigestOp& op =

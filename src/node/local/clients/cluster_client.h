@@ -96,6 +96,12 @@ struct CommandSender {
 
 struct LinearizableClient;
 
+/// The first run of a read that runs again because a digest differed.
+struct FirstRead {
+    uint64_t merges = 0;       // the sum of ShardCells::merges over its keys
+    bool was_current = false;  // the second run has found that it lacked nothing from a quorum
+};
+
 /// What TORC.WITH or the forwarding node has asked for. It is set before each such command.
 struct RequestOptions {
     uint8_t read_level = ForwardMessage::kDefaultLevel;
@@ -107,6 +113,7 @@ struct RequestOptions {
     ForwardSource source = {};
     CommandSender sender = {};
     std::shared_ptr<const ShardSet> walked_shards = nullptr;  // from the prefix kForShards
+    std::shared_ptr<FirstRead> first_read = nullptr;
 };
 
 struct ClusterClient {
@@ -158,6 +165,7 @@ struct ClusterClient {
     // ---- the connection: its commands take effect in their order, wherever they run
     PipelineOrder pipeline;
     int64_t may_reserve_until_ms = 0;  // monotonic: its last push may have reserved keys until then (key_waits.h)
+    int64_t forwards_reads_until_ms = 0;  // monotonic: it has pipelined a command behind a read of this replica
     uint32_t forwards = 0;          // under way
     size_t forwarded_bytes = 0;     // of those that went out one by one, as an executor counts them
     uint64_t forwards_version = 0;  // of the topology they were sent by

@@ -175,6 +175,21 @@ TEST_F(ReadGroups, AnotherDigestMakesOneReadRunAgainBehindAJoin) {
     EXPECT_EQ(client_->take(), "$6\r\ntheirs\r\n" + values(2, 1));
 }
 
+TEST_F(ReadGroups, AReadThatLackedNothingIsNoNewerThanThoseBehindIt) {
+    begin();
+    const Asked all = get(2);
+    ack(all.node, all.first + 1);
+    Connection* const reader = std::exchange(client_, &connect());
+    write(1, "first");
+    write(0, "second");
+    answer(all.node, ReadReply{all.first, BusStatus::done, 12345, {}});
+    const std::vector<Sent> joins = sent_to(all.node, BusKind::read);
+    ASSERT_THAT(joins, SizeIs(1));
+    EXPECT_EQ(reader->take(), "");
+    answer(all.node, ReadReply{joins[0].op(), BusStatus::done, 0, change_of(keys_[0], cells_.back())});
+    EXPECT_EQ(reader->take(), values(0, 2));
+}
+
 TEST_F(ReadGroups, ALostReplicaIsAskedForElsewhereReadByRead) {
     begin();
     const Asked all = get(3);
