@@ -129,8 +129,10 @@ class CommandOrder : public ClusterModesFixture {
     /// The waiter's node is so slow that the push is acknowledged before the waiter has run.
     void expect_pusher_not_to_see_reserved_element() {
         const std::string size = pipeline(c_, {"DBSIZE"});
-        for (const auto& [line, reply] : {std::pair("LLEN {t}r", ":0\r\n"), std::pair("DBSIZE", size.c_str()),
-                                          std::pair("FLUSHALL", "+OK\r\n")}) {
+        for (const auto& [line, reply] :
+             {std::pair("LLEN {t}r", ":0\r\n"), std::pair("DBSIZE", size.c_str()),
+              std::pair("EVAL \"return redis.call('LPOP','{t}r')\" 1 {t}other", "$-1\r\n"),
+              std::pair("FLUSHALL", "+OK\r\n")}) {
             const Connection waiter = block(b_, "BLPOP {t}r 0");
             cluster_.net.set_clog(b_, a_, 30 * kMs);
             EXPECT_THAT(pipeline(c_, {"RPUSH {t}r job", "TIME", line}), testing::EndsWith(reply));

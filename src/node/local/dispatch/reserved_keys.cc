@@ -4,6 +4,7 @@
 
 #include "cluster/wire/cell_name.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/dispatch/command_keys.h"
 
 namespace torc {
@@ -19,9 +20,7 @@ bool finds_its_own_keys(const CommandSpec& spec) {
     return walks_keys(spec) || runs_script(spec) || &spec == &kFlushShardCommand;
 }
 
-int64_t reservation_timeout_ms(const WorkerCore& worker, const ClientCore& client) {
-    // A command without keys waits for all reservations, and a busy node always has some.
-    const int64_t most_ms = worker.run.known.empty() ? 200 : 1000;
+int64_t reservation_timeout_ms(const WorkerCore& worker, const ClientCore& client, int64_t most_ms) {
     const int64_t deadline_ms = client.cluster.request.deadline_ms;
     if (deadline_ms == 0) return most_ms;
     const int64_t margin_ms = worker.node.config.live.cluster_request_timeout_ms.load() / 2;
@@ -30,7 +29,7 @@ int64_t reservation_timeout_ms(const WorkerCore& worker, const ClientCore& clien
 
 /// `holder` and `budget` may be null.
 bool pause_behind(WorkerCore& worker, ClientCore& client, const std::shared_ptr<KeyWait>& holder,
-                  WaitBudget* budget) {
+                  WaitBudget* budget, int64_t most_ms) {
     if (holder == nullptr) return false;
     const Clock& clock = worker.node.environment.clock;
     const int64_t since_ns = clock.monotonic_ns();
@@ -41,22 +40,17 @@ bool pause_behind(WorkerCore& worker, ClientCore& client, const std::shared_ptr<
         if (budget != nullptr) budget->spend(now_ns - since_ns, now_ns);
         return true;
     };
-    if (!worker.paused.pause(client, PauseReason::waiter, is_over, reservation_timeout_ms(worker, client)))
+    if (!worker.paused.pause(client, PauseReason::waiter, is_over,
+                             reservation_timeout_ms(worker, client, most_ms)))
         return false;
     worker.node.key_waits.wake_at_release(*holder, client.handle);
     return true;
 }
 
-}  // namespace
-
-bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+bool pause_for_named_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    constexpr int64_t kMostMs = 1000;
     KeyWaits& waits = worker.node.key_waits;
     const Clock& clock = worker.node.environment.clock;
-    if (worker.run.known.empty()) {
-        // A walk that has begun to read from disk goes on.
-        return client.fetch.idle() && holds_for_any(client, spec, finds_its_own_keys) &&
-               pause_behind(worker, client, waits.any_holder(clock.monotonic_ns()), &waits.budget_of_walks());
-    }
     const KeyWait* const own = client.called_wait.get();
     if ((spec.flags & kInternal) != 0 || (own != nullptr && (spec.flags & kWrite) == 0)) return false;
     return std::ranges::any_of(worker.run.known, [&](const KeyRef& name) {
@@ -64,8 +58,27 @@ bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const Comma
         const DatabaseKey key = worker.run.databases.key_of(name.bytes);
         const bool takes = holds_for_any(client, spec, may_take_elements);
         return pause_behind(worker, client, waits.holder_of(key.db, key.key, own, clock.monotonic_ns()),
-                            takes ? nullptr : &waits.budget_of(name.shard()));
+                            takes ? nullptr : &waits.budget_of(name.shard()), kMostMs);
     });
+}
+
+bool pause_for_unnamed_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    constexpr int64_t kMostMs = 200;  // it waits for all reservations, and a busy node always has some
+    const std::vector<KeyRef>& named = worker.run.known;
+    // A walk that has begun to read from disk goes on.
+    if ((named.empty() && !client.fetch.idle()) || !holds_for_any(client, spec, finds_its_own_keys))
+        return false;
+    KeyWaits& waits = worker.node.key_waits;
+    const bool stays_in_shard = !named.empty() && !worker.run.topology->ring->decides_as_one();
+    if (stays_in_shard && !waits.has_reservations(named.front().shard())) return false;
+    return pause_behind(worker, client, waits.any_holder(worker.node.environment.clock.monotonic_ns()),
+                        &waits.budget_of_walks(), kMostMs);
+}
+
+}  // namespace
+
+bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    return pause_for_named_keys(worker, client, spec) || pause_for_unnamed_keys(worker, client, spec);
 }
 
 }  // namespace torc
