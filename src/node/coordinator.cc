@@ -143,9 +143,10 @@ void Coordinator::ran(ClientCore& client, const Prepared& command, Args args, si
         for (std::string& key : keys) sync_.want_trim(std::move(key));
         keys.clear();
     }
+    const bool is_held = peers_.subscribers.holds_reply(client);
     replicator_.ran(client, command, args, {mark, lsn, own});
     if (client.cluster.entry.is_set()) linearizable_->ran(client, mark);
-    peers_.subscribers.ran(client, mark);
+    if (is_held) SubscriberSync::queue_held_reply(client, mark);
 }
 
 void Coordinator::end_watch(ClientCore& client) {

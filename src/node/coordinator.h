@@ -96,7 +96,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     }
 
     void confirm_subscriptions(ClientCore& client, size_t mark) override {
-        peers_.subscribers.ran(client, mark);
+        if (peers_.subscribers.holds_reply(client)) SubscriberSync::queue_held_reply(client, mark);
     }
     void end_watch(ClientCore& client) override;
     void forget(ClientCore& client) override;

@@ -136,6 +136,19 @@ TEST_F(SubscribersOfOnePort, CountsFollowConnectionsLinksAndNodes) {
     EXPECT_EQ(ask(2, "PUBSUB NUMSUB news"), numsub(1));
 }
 
+TEST_F(SubscribersOfOnePort, ATransactionThatWritesWaitsUntilAllNodesCountIt) {
+    switch_to_one_coordinator();
+    for (unsigned machine = 0; machine < 3; ++machine) {
+        const unsigned slow = (machine + 1) % 3;
+        const Connection client = connect(machine);
+        cluster_.net.set_clog(machine, slow, 60 * kMs);
+        write(client, {"MULTI", "SET k v", "SUBSCRIBE news", "EXEC"});
+        ASSERT_TRUE(run_until(kS, [&] { return client.received->contains("news"); })) << *client.received;
+        EXPECT_EQ(ask(slow, "PUBSUB NUMSUB news"), numsub(static_cast<int>(machine) + 1));
+        cluster_.net.set_clog(machine, slow, 0);
+    }
+}
+
 class SubscribersOfTwoPorts : public SubscribersFixture {
   protected:
     SubscribersOfTwoPorts() : SubscribersFixture(5, {"--cluster-client-port", "7000"}) {}

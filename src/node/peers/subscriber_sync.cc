@@ -135,19 +135,24 @@ void SubscriberSync::send_some(PeerLink& link, Outgoing& to) {
 
 // ---- replies that wait
 
-void SubscriberSync::hold_reply(ClientCore& client, size_t mark) {
-    if (std::exchange(changed_by_, 0) != client.state->id) return;
+bool SubscriberSync::try_hold(ClientCore& client) {
+    if (std::exchange(changed_by_, 0) != client.state->id) return false;
     const auto must_confirm = [this](const auto& entry) { return is_awaited(entry.second, last_held_ + 1); };
-    if (std::ranges::none_of(outgoing_, must_confirm)) return;
-    // The reply of a transaction that has also written waits for its replicas instead.
-    if (!client.reply_is_pending && client.state->block.kind == Block::Kind::none) {
-        const uint64_t slot = client.replies->push_pending(client.output.view().substr(mark), 0, 0);
-        client.output.truncate(mark);
-        client.reply_is_pending = true;
-        held_.push_back({++last_held_, clock_.now_ms() + confirm_timeout_ms(clock_), {client.replies, slot}});
-        has_unsent_ = true;
-    }
-    client.pushes_follow = client.replies->next_number() - 1;
+    if (client.state->block.kind != Block::Kind::none || std::ranges::none_of(outgoing_, must_confirm))
+        return false;
+    const uint64_t slot = client.replies->next_number() - (client.reply_is_pending ? 1 : 0);
+    client.replies->hold(slot);
+    client.pushes_follow = slot;
+    held_.push_back({++last_held_, clock_.now_ms() + confirm_timeout_ms(clock_), {client.replies, slot}});
+    has_unsent_ = true;
+    return true;
+}
+
+void SubscriberSync::queue_held_reply(ClientCore& client, size_t mark) {
+    if (std::exchange(client.reply_is_pending, true)) return;
+    const uint64_t slot = client.replies->push_pending(client.output.view().substr(mark), 0, 0);
+    client.output.truncate(mark);
+    client.replies->complete(slot);
 }
 
 bool SubscriberSync::is_awaited(const Outgoing& to, uint64_t number) const {
@@ -164,7 +169,7 @@ void SubscriberSync::release_replies() {
             if (clock_.now_ms() < first.deadline_ms) return;
             to.missed = first.number;
         }
-        first.ticket.complete();
+        first.ticket.release();
     }
 }
 

@@ -34,10 +34,11 @@ class SubscriberSync final : public SubscriptionObserver {
     void on_subscription(const ClientCore& client, ChannelKind kind, std::string_view name,
                          int added) override;
     void on_tracking(const ClientCore& client) override;
-    /// Holds the command's reply, which begins at `mark` of the output, if the peers have to confirm it.
-    void ran(ClientCore& client, size_t mark) {
-        if (__builtin_expect(changed_by_ != 0, 0)) hold_reply(client, mark);
-    }
+    /// Holds the command's reply if the peers have to confirm it, and then returns true. It must be called
+    /// before the command is replicated, and queue_held_reply() afterwards.
+    bool holds_reply(ClientCore& client) { return __builtin_expect(changed_by_ != 0, 0) && try_hold(client); }
+    /// The reply begins at `mark` of the output, unless it waits for replicas too.
+    static void queue_held_reply(ClientCore& client, size_t mark);
 
     void begin_turn() {
         if (__builtin_expect(topology_version_ != plans_.topology().version, 0)) follow_topology();
@@ -71,7 +72,7 @@ class SubscriberSync final : public SubscriptionObserver {
     };
 
     void follow_topology();
-    void hold_reply(ClientCore& client, size_t mark);
+    bool try_hold(ClientCore& client);
     bool is_awaited(const Outgoing& to, uint64_t number) const;
     void release_replies();
     void send_all();

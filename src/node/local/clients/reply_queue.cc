@@ -85,10 +85,19 @@ void ReplyQueue::logged_from(uint64_t number, Lsn lsn) {
         slot_of(number).seen = slot_of(number).own = lsn;
 }
 
+void ReplyQueue::release(uint64_t number) {
+    std::erase(held_, number);
+    if (client_ != nullptr) drain();
+}
+
+inline bool ReplyQueue::first_may_leave() {
+    return size_ != 0 && slot_of(first_).ready && (held_.empty() || std::ranges::find(held_, first_) == held_.end());
+}
+
 void ReplyQueue::drain() {
     constexpr size_t kKeptSlots = 64;
-    if (size_ == 0 || !slot_of(first_).ready) return;
-    while (size_ != 0 && slot_of(first_).ready) {
+    if (!first_may_leave()) return;
+    while (first_may_leave()) {
         Slot& slot = slot_of(first_);
         if (slot.command != nullptr) account_reply(*client_, *std::exchange(slot.command, nullptr), slot.bytes);
         if (__builtin_expect(diverted_ != nullptr, 0)) {

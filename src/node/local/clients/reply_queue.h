@@ -36,6 +36,9 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     /// With the bytes it was pushed with; so many, one behind the other.
     void complete(uint64_t number, uint32_t count = 1);
     void complete(uint64_t number, std::string_view bytes);
+    /// Keeps a reply in the queue until release(), even once it is complete. It may be the next one to be pushed.
+    void hold(uint64_t number) { held_.push_back(number); }
+    void release(uint64_t number);
     /// Of the next one that is pushed.
     uint64_t next_number() const { return first_ + size_; }
     /// Those from this one on were pushed before their changes had an LSN (shared_frame.h).
@@ -63,10 +66,12 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     Slot& push(size_t bytes, Lsn seen, Lsn own);
     void grow();
     Slot* at(uint64_t number);
+    bool first_may_leave();
     void drain();
 
     ClientCore* client_;
     std::string* diverted_ = nullptr;
+    std::vector<uint64_t> held_;
     std::vector<Slot> ring_;  // a power of two of them, or none; those that aren't in use have no bytes
     size_t size_ = 0;         // slots in use
     size_t bytes_ = 0;    // in them
@@ -81,6 +86,7 @@ class ReplyTicket {
 
     void complete() const { queue_->complete(number_); }
     void complete(std::string_view bytes) const { queue_->complete(number_, bytes); }
+    void release() const { queue_->release(number_); }
     /// `text` without the leading '-'.
     void fail(std::string_view text) const;
     /// Null when the connection is gone.
