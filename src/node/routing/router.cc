@@ -110,8 +110,8 @@ inline Routed Router::admit_to_pipeline(const RouteInput& in) {
     PipelineOrder& order = in.client.cluster.pipeline;
     const PipelineStep step = pipeline_step_of(in, rules_, peers_.plans, *levels_);
     // A read of this replica's copy hasn't taken the path to the coordinator. The next ones will.
-    if (!in.client.cluster.reads.empty() && peers_.plans.ring().decides_as_one() &&
-        remote_coordinator_of(peers_.plans.plan(in.client.cluster.reads.back())) != 0) {
+    if (!in.client.cluster.reads.empty() && peers_.plans.ring().decides_as_one() && step.path &&
+        step.path->to == CommandPath::To::coordinator && step.path->id != peers_.cluster.self) {
         constexpr int64_t kForwardReadsMs = 1000;
         in.client.cluster.forwards_reads_until_ms = peers_.clock.now_ms() + kForwardReadsMs;
         return in.wait_for_replies();
