@@ -54,6 +54,7 @@ class SubscribersOfOnePort : public SubscribersFixture {
 };
 
 TEST_F(SubscribersOfOnePort, TheSwitchCountsAllNodesAndRepeatsNoEvent) {
+    ask(1, "CLUSTER SLOTS");
     on_each_node("SUBSCRIBE news");
     on_each_node("PSUBSCRIBE n*");
     on_each_node("SSUBSCRIBE news");
@@ -87,6 +88,24 @@ TEST_F(SubscribersOfOnePort, TheSwitchCountsAllNodesAndRepeatsNoEvent) {
                   numsub(1) + "+OK\r\n" + numsub(1));
 }
 
+TEST_F(SubscribersOfOnePort, PlainClientsOnEveryNodeSeeOneServerAfterTheSwitch) {
+    ask(connect(0), {"CLUSTER NODES", "CLIENT SETNAME torc-tool", "CLUSTER SLOTS"});
+    const auto listeners = on_each_node("SUBSCRIBE news __keyevent@0__:set");
+    const auto askers = on_each_node("PUBSUB NUMSUB news");
+    switch_to_one_coordinator();
+    ask(0, "SET k v");
+    EXPECT_EQ(take_messages(listeners), 3U);
+    for (const Connection& client : askers) EXPECT_EQ(ask(client, {"PUBSUB NUMSUB news"}), numsub(3));
+}
+
+TEST_F(SubscribersOfOnePort, AClientWithTheOldSlotMapStillAddsUpItsPrimaries) {
+    on_each_node("SUBSCRIBE news");
+    ask(1, "CLUSTER SLOTS");
+    const auto primaries = on_each_node("PING");
+    switch_to_one_coordinator();
+    for (const Connection& primary : primaries) EXPECT_EQ(ask(primary, {"PUBSUB NUMSUB news"}), numsub(1));
+}
+
 TEST_F(SubscribersOfOnePort, CountsFollowConnectionsLinksAndNodes) {
     switch_to_one_coordinator();
     const Connection first = connect(1), second = connect(1), third = connect(1);
@@ -115,6 +134,19 @@ TEST_F(SubscribersOfOnePort, CountsFollowConnectionsLinksAndNodes) {
     cluster_.thaw(1);
     cluster_.run_for(4 * kS);
     EXPECT_EQ(ask(2, "PUBSUB NUMSUB news"), numsub(1));
+}
+
+TEST_F(SubscribersOfOnePort, ATransactionThatWritesWaitsUntilAllNodesCountIt) {
+    switch_to_one_coordinator();
+    for (unsigned machine = 0; machine < 3; ++machine) {
+        const unsigned slow = (machine + 1) % 3;
+        const Connection client = connect(machine);
+        cluster_.net.set_clog(machine, slow, 60 * kMs);
+        write(client, {"MULTI", "SET k v", "SUBSCRIBE news", "EXEC"});
+        ASSERT_TRUE(run_until(kS, [&] { return client.received->contains("news"); })) << *client.received;
+        EXPECT_EQ(ask(slow, "PUBSUB NUMSUB news"), numsub(static_cast<int>(machine) + 1));
+        cluster_.net.set_clog(machine, slow, 0);
+    }
 }
 
 class SubscribersOfTwoPorts : public SubscribersFixture {

@@ -51,6 +51,7 @@ bool SubscriberSync::on_message(PeerLink& link, const BusFrameReader::Message& m
     if (!changes) return false;
     incoming_[link.number] = changes->source;
     worker_.node.channels.remote().apply(link.peer, *changes);
+    if (changes->has_cluster_clients) worker_.node.channels.note_cluster_client();
     if (changes->number != 0) append_message(links_.frame_of(link), ConfirmMessage{changes->number});
     return true;
 }
@@ -102,7 +103,8 @@ void SubscriberSync::on_link_down(const PeerLink& link) {
 
 void SubscriberSync::send_all() {
     const auto is_behind = [this](const Outgoing& to) {
-        return !to.unsent.empty() || to.asked != last_held_ || to.must_replace;
+        return !to.unsent.empty() || to.asked != last_held_ || to.must_replace ||
+               to.knows_of_cluster_clients != worker_.node.channels.has_cluster_clients();
     };
     has_unsent_ = false;
     for (auto& [number, to] : outgoing_) {
@@ -117,6 +119,8 @@ void SubscriberSync::send_all() {
 void SubscriberSync::send_some(PeerLink& link, Outgoing& to) {
     SubscribersMessage message;
     message.source = {worker_.node.cluster->actor, link.number, static_cast<uint16_t>(worker_.index)};
+    message.has_cluster_clients = worker_.node.channels.has_cluster_clients();
+    to.knows_of_cluster_clients = message.has_cluster_clients;
     auto next = to.unsent.begin();
     for (size_t bytes = 0; next != to.unsent.end() && bytes < kSubscribersMessageBytes; ++next) {
         const auto& [kind, name] = next->first;
@@ -131,19 +135,24 @@ void SubscriberSync::send_some(PeerLink& link, Outgoing& to) {
 
 // ---- replies that wait
 
-void SubscriberSync::hold_reply(ClientCore& client, size_t mark) {
-    if (std::exchange(changed_by_, 0) != client.state->id) return;
+bool SubscriberSync::try_hold(ClientCore& client) {
+    if (std::exchange(changed_by_, 0) != client.state->id) return false;
     const auto must_confirm = [this](const auto& entry) { return is_awaited(entry.second, last_held_ + 1); };
-    if (std::ranges::none_of(outgoing_, must_confirm)) return;
-    // The reply of a transaction that has also written waits for its replicas instead.
-    if (!client.reply_is_pending && client.state->block.kind == Block::Kind::none) {
-        const uint64_t slot = client.replies->push_pending(client.output.view().substr(mark), 0, 0);
-        client.output.truncate(mark);
-        client.reply_is_pending = true;
-        held_.push_back({++last_held_, clock_.now_ms() + confirm_timeout_ms(clock_), {client.replies, slot}});
-        has_unsent_ = true;
-    }
-    client.pushes_follow = client.replies->next_number() - 1;
+    if (client.state->block.kind != Block::Kind::none || std::ranges::none_of(outgoing_, must_confirm))
+        return false;
+    const uint64_t slot = client.replies->next_number() - (client.reply_is_pending ? 1 : 0);
+    client.replies->hold(slot);
+    client.pushes_follow = slot;
+    held_.push_back({++last_held_, clock_.now_ms() + confirm_timeout_ms(clock_), {client.replies, slot}});
+    has_unsent_ = true;
+    return true;
+}
+
+void SubscriberSync::queue_held_reply(ClientCore& client, size_t mark) {
+    if (std::exchange(client.reply_is_pending, true)) return;
+    const uint64_t slot = client.replies->push_pending(client.output.view().substr(mark), 0, 0);
+    client.output.truncate(mark);
+    client.replies->complete(slot);
 }
 
 bool SubscriberSync::is_awaited(const Outgoing& to, uint64_t number) const {
@@ -160,12 +169,13 @@ void SubscriberSync::release_replies() {
             if (clock_.now_ms() < first.deadline_ms) return;
             to.missed = first.number;
         }
-        first.ticket.complete();
+        first.ticket.release();
     }
 }
 
 void SubscriberSync::on_timer() {
     if (worker_.index == 0) follow_topology();  // this node may become the primary under the same topology
+    has_unsent_ |= worker_.node.channels.has_cluster_clients();  // a peer may not know yet
     release_replies();
 }
 
