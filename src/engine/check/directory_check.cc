@@ -17,10 +17,6 @@ using format::HintEntry;
 
 constexpr size_t kHintBuffer = 1 << 20;
 
-uint64_t offset_of(const HintEntry& entry) {
-    return uint64_t{entry.offset} * format::kAlignment;
-}
-
 void add(CheckReport& report, bool damage, std::string text) {
     report.damages += damage ? 1 : 0;
     report.findings.push_back({damage, std::move(text)});
@@ -42,7 +38,7 @@ std::string missing_range(const SegmentCheck& check, const DirectorySegment& seg
     Lsn high = 0;
     uint64_t count = 0;
     for (const auto& entry : check.lost) {
-        if (offset_of(entry) < flaw.offset || offset_of(entry) >= flaw.offset + flaw.size) continue;
+        if (entry.byte_offset() < flaw.offset || entry.byte_offset() >= flaw.offset + flaw.size) continue;
         low = count == 0 ? entry.lsn : std::min<Lsn>(low, entry.lsn);
         high = std::max<Lsn>(high, entry.lsn);
         ++count;
@@ -56,7 +52,7 @@ std::string missing_range(const SegmentCheck& check, const DirectorySegment& seg
     if (segment.origin == format::SegmentOrigin::compaction)
         return "the lost records can't be identified (a compacted segment without a hint file)";
     const auto next = std::ranges::find_if(check.scan.entries, [&](const HintEntry& entry) {
-        return offset_of(entry) > flaw.offset && !is_delta_hint(entry);
+        return entry.byte_offset() > flaw.offset && !is_delta_hint(entry);
     });
     if (next == check.scan.entries.end()) return fmt::format("LSNs above {} may be missing", flaw.lsn_before);
     return fmt::format("LSNs above {} and below {} may be missing", flaw.lsn_before, uint64_t{next->lsn});
@@ -99,11 +95,11 @@ Result<void> compare_hints(Disk& disk, const DirectoryFiles& files, const Direct
         for (const HintEntry& listed : *block) {
             for (; i < found.size() && hint_less(found[i], listed); ++i) count_unlisted(found[i]);
             if (i < found.size() && !hint_less(listed, found[i])) {
-                if (found[i].offset != listed.offset || found[i].size != listed.size ||
+                if (found[i].byte_offset() != listed.byte_offset() || found[i].size != listed.size ||
                     found[i].kind != listed.kind) {
                     damaged(fmt::format("{}: says that LSN {} is at offset {}, it is at {}",
-                                        segment.hint_path, uint64_t{listed.lsn}, offset_of(listed),
-                                        offset_of(found[i])));
+                                        segment.hint_path, uint64_t{listed.lsn}, listed.byte_offset(),
+                                        found[i].byte_offset()));
                     return {};
                 }
                 ++i;

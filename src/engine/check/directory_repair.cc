@@ -190,7 +190,7 @@ class Repair {
         for (const HintEntry& entry : checked->scan.entries) {
             if (is_delta_hint(entry)) continue;
             bytes.resize(uint64_t{entry.size} * format::kAlignment);
-            const auto read = (*file)->read_at(uint64_t{entry.offset} * format::kAlignment, bytes);
+            const auto read = (*file)->read_at(entry.byte_offset(), bytes);
             if (!read) return fail(read.error());
             bytes.resize(*read);
             const auto record = parse_record(bytes, files_.manifest.directory_id);
@@ -276,7 +276,7 @@ class Repair {
                 const auto it = unreadable_.find({entry.slot, entry.hash, entry.hash2, entry.space()});
                 if (it == unreadable_.end() || is_delta_hint(entry)) continue;
                 std::string bytes(uint64_t{entry.size} * format::kAlignment, '\0');
-                const auto read = (*file)->read_at(uint64_t{entry.offset} * format::kAlignment, bytes);
+                const auto read = (*file)->read_at(entry.byte_offset(), bytes);
                 if (!read) return fail(read.error());
                 const auto record = parse_record(bytes, files_.manifest.directory_id);
                 if (!record)

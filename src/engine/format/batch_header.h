@@ -7,9 +7,8 @@
 
 namespace torc::format {
 
-/// A hint file's offsets end here.
-inline constexpr uint64_t kMaxBatchBytes =
-    UINT32_MAX * kAlignment - sizeof(SegmentHeader) - sizeof(RecordHeader);
+/// A batch is built in memory, so none reaches this.
+inline constexpr uint64_t kMaxBatchBytes = (uint64_t{1} << 48) - kAlignment;
 
 /// `count` records follow, with at most kMaxBatchBytes together. LSN and checksums are zero.
 inline RecordHeader batch_header(uint64_t count, uint64_t bytes) {

@@ -88,15 +88,17 @@ struct HintEntry {
     uint64_t hash2;  // a second, independent hash: equal pairs are taken for equal keys
     uint64_t lsn;
     int64_t expire_at_ms;  // kNoExpiry: none
-    uint32_t offset;       // 16-byte units
+    uint32_t offset_low;   // 16-byte units
     uint32_t size;         // 16-byte units, padding included
     uint16_t slot;
     uint8_t db;
     uint8_t kind;
     uint8_t type;
     uint8_t flags;  // kHintDamagedValue ...
-    uint16_t reserved;
+    uint16_t offset_high;
 
+    /// The record's place in its segment.
+    uint64_t byte_offset() const { return (uint64_t{offset_high} << 32 | offset_low) * kAlignment; }
     /// As SpaceId has it.
     uint16_t space() const;
 };

@@ -75,7 +75,8 @@ HintEntry hint_entry_for(const RecordView& record, uint64_t offset, uint64_t has
     HintEntry entry{};
     entry.lsn = record.lsn;
     entry.expire_at_ms = record.expire_at_ms;
-    entry.offset = static_cast<uint32_t>(offset / format::kAlignment);
+    entry.offset_low = static_cast<uint32_t>(offset / format::kAlignment);
+    entry.offset_high = static_cast<uint16_t>(offset / format::kAlignment >> 32);
     entry.size = static_cast<uint32_t>(record.padded_size / format::kAlignment);
     entry.db = static_cast<uint8_t>(record.db);
     entry.kind = static_cast<uint8_t>(record.kind);

@@ -42,8 +42,7 @@ class DeltaHints {
     void add(const RecordView& record, uint64_t offset) {
         if (!holds_pages(record.db)) return;
         const auto position = static_cast<uint32_t>(deltas_.size());
-        deltas_.push_back({record.lsn, static_cast<uint32_t>(offset / format::kAlignment),
-                           static_cast<uint32_t>(record.padded_size / format::kAlignment)});
+        deltas_.push_back({record.lsn, offset, record.padded_size});
         DeltaPages pages(record.key);
         while (const auto name = pages.next())
             of_frame_.emplace_back(PageId(record.db, record.slot, *name), position);
@@ -64,8 +63,8 @@ class DeltaHints {
             record.db = page.db();
             record.slot = page.slot();
             record.key = name.bytes();
-            record.padded_size = delta.size * format::kAlignment;
-            entries_.push_back(hint_entry_for(record, delta.offset * format::kAlignment, hash_seed_));
+            record.padded_size = delta.size;
+            entries_.push_back(hint_entry_for(record, delta.offset, hash_seed_));
         });
         last_of_page_.clear();
     }
@@ -73,7 +72,7 @@ class DeltaHints {
   private:
     struct Delta {
         Lsn lsn;
-        uint32_t offset, size;  // in units of format::kAlignment
+        uint64_t offset, size;  // bytes
     };
 
     std::vector<format::HintEntry>& entries_;
@@ -159,7 +158,7 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
 
 void cut_scan(SegmentScan& scan, uint64_t offset) {
     std::erase_if(scan.entries,
-                  [&](const auto& entry) { return entry.offset * format::kAlignment >= offset; });
+                  [&](const auto& entry) { return entry.byte_offset() >= offset; });
     std::erase_if(scan.flaws, [&](const auto& flaw) { return flaw.offset + flaw.size > offset; });
     scan.end = std::min(scan.end, offset);
     // The first record may be a delta without an entry.

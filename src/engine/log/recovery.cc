@@ -272,7 +272,7 @@ void Recovery::emit(const HintEntry& entry, size_t input, const OnKey& on_key) {
     if (entry.lsn < flushed_[entry.db] || entry.slot >= kSlots || is_in_table(entry)) return;
     if (is_kind(entry, RecordKind::tombstone)) return pass_on_deletion(entry, on_key);
     const Source& source = sources_[input];
-    const uint64_t offset = entry.offset * format::kAlignment;
+    const uint64_t offset = entry.byte_offset();
     const uint64_t size = entry.size * format::kAlignment;
     RecoveredKey key{};
     key.hash = entry.hash;
@@ -307,7 +307,7 @@ void Recovery::plan_redo(std::span<const MergedHint> chain, const OnKey& on_key)
     RedoPage page{.hash = last.hash, .last_delta_lsn = last.lsn, .slot = last.slot, .db = last.space()};
     if (is_kind(first, RecordKind::put) && first.lsn > flushed_[first.db]) {
         page.image_segment = sources_[chain.front().input].ticket.id;
-        page.image_offset = uint64_t{first.offset} * format::kAlignment;
+        page.image_offset = first.byte_offset();
         page.image_bytes = static_cast<uint32_t>(first.size * format::kAlignment);
         page.image_lsn = first.lsn;
     }

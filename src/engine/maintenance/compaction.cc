@@ -231,7 +231,8 @@ Result<void> Compaction::select_entries(std::span<const format::HintEntry> entri
     const uint64_t id = job.source_ids[job.segment];
     const LogAddress start = segments_.address_of(id, 0);
     const auto item_of = [&](const format::HintEntry& entry) {
-        return Item{entry.hash, {start.units + entry.offset}, {}, entry.size, entry.slot, entry.space(),
+        const LogAddress from{start.units + entry.byte_offset() / LogAddress::kUnit};
+        return Item{entry.hash, from, {}, entry.size, entry.slot, entry.space(),
                     entry.kind};
     };
     for (size_t i = 0; i < entries.size();) {

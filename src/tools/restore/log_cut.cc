@@ -49,8 +49,7 @@ Result<void> find_homes(const File& file, const SegmentScan& scan, uint64_t dire
     for (const format::HintEntry& entry : scan.entries) {
         if (!holds_pages(entry.space()) || static_cast<ValueType>(entry.type) != kHomeType) continue;
         bytes.resize(entry.size * format::kAlignment);
-        if (const auto read = file.read_at(entry.offset * format::kAlignment, bytes); !read)
-            return fail(read.error());
+        if (const auto read = file.read_at(entry.byte_offset(), bytes); !read) return fail(read.error());
         const auto record = parse_record(bytes, directory_id);
         if (record && is_valid_home(record->value))
             into.homes.emplace(shard_of(entry.slot), shard_of(decode_home(record->value, 0).slot));

@@ -25,7 +25,7 @@ std::vector<HintEntry> some_entries(size_t n, uint64_t seed, SlotId slots = kSlo
         entry.hash = rng.next();
         entry.hash2 = rng.next();
         entry.lsn = rng.next() >> 8;
-        entry.offset = static_cast<uint32_t>(rng.below(1 << 20));
+        entry.offset_low = static_cast<uint32_t>(rng.below(1 << 20));
         entry.size = 3;
         entry.kind = 1;
     }
@@ -46,7 +46,19 @@ std::unique_ptr<HintFile> written(SimDisk& disk, const std::vector<HintEntry>& e
 
 bool same(const HintEntry& a, const HintEntry& b) {
     return a.slot == b.slot && a.hash == b.hash && a.hash2 == b.hash2 && a.lsn == b.lsn &&
-           a.offset == b.offset;
+           a.byte_offset() == b.byte_offset();
+}
+
+TEST(HintFile, HoldsOffsetsAbove64Gigabytes) {
+    RecordView record;
+    record.kind = format::RecordKind::put;
+    record.key = "key";
+    for (const uint64_t offset : {uint64_t{64} << 30, (uint64_t{5} << 40) + 96}) {
+        SimDisk disk;
+        const auto file = written(disk, {hint_entry_for(record, offset, 1)});
+        HintReader reader(*file, 1);
+        EXPECT_EQ(reader.next().value().front().byte_offset(), offset);
+    }
 }
 
 TEST(HintFile, GivesBackItsEntriesInOrder) {
@@ -230,7 +242,7 @@ TEST(HintFile, EntriesOfRecords) {
     EXPECT_EQ(entry.db, 3);
     EXPECT_EQ(entry.lsn, 99u);
     EXPECT_EQ(entry.expire_at_ms, 5);
-    EXPECT_EQ(entry.offset, 256u);
+    EXPECT_EQ(entry.offset_low, 256u);
     EXPECT_EQ(entry.size, 4u);
     EXPECT_EQ(entry.flags, 0);
     EXPECT_NE(entry.hash, entry.hash2);

@@ -21,7 +21,7 @@ TailSegment segment(uint64_t id, Lsn base, const std::vector<Lsn>& lsns, Lsn mar
     for (const Lsn lsn : lsns) {
         format::HintEntry entry{};
         entry.lsn = lsn;
-        entry.offset = static_cast<uint32_t>(tail.scan.end / 16);
+        entry.offset_low = static_cast<uint32_t>(tail.scan.end / 16);
         entry.size = 3;
         tail.scan.entries.push_back(entry);
         tail.scan.end += 48;

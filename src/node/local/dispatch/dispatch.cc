@@ -191,8 +191,8 @@ bool log_has_room(const WorkerCore& worker, const ClientCore& client, const Comm
     return false;
 }
 
-/// The changes of a script or transaction share one log frame, and on a cluster one message. Each limit is
-/// half of what those hold, which leaves room for the last write.
+/// The changes of a script or transaction share one log frame, which counts its records in 32 bits. On a cluster
+/// they also share one message. Each limit leaves room for the last write.
 bool refuses_further_write(const WorkerCore& worker, const CommandSpec& spec, ReplyWriter& reply) {
     const size_t limit = worker.coordinator != nullptr ? kSizeLimits.command_bytes : size_t{32} << 30;
     if (std::max(worker.batch.byte_size(), worker.run.changes.size()) <= limit || (spec.flags & kWrite) == 0)
