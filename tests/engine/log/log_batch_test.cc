@@ -134,6 +134,17 @@ TEST(LogBatch, SeveralChangesAreMarkedAndFramed) {
     }
 }
 
+TEST(LogBatch, ABatchRecordBelow4GigabytesKeepsItsReleasedBytes) {
+    std::string released(32, '\0');
+    released[16] = 2;
+    released.replace(20, 4, "\xf0\xff\xff\xff");
+    released[27] = 5;
+    const format::RecordHeader header = format::batch_header(2, 0xfffffff0);
+    EXPECT_EQ(std::string(reinterpret_cast<const char*>(&header), sizeof header), released);
+    stamp_record(released.data(), record_pre_hash(released.data()), kDirectory, 7);
+    EXPECT_EQ(parse_record(released, kDirectory).value_or(RecordView{}).batch_bytes, 0xfffffff0U);
+}
+
 TEST(LogBatch, ABatchRecordHoldsLengthsAbove32Bits) {
     for (const uint64_t length : {uint64_t{1} << 32, (uint64_t{5} << 32) + 96, format::kMaxBatchBytes}) {
         const format::RecordHeader header = format::batch_header(2, length);
