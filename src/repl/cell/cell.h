@@ -22,7 +22,7 @@
 // that is no number shows as it is, whatever increments raced with it. Racing HyperLogLogs show as their
 // union.
 //
-// A value is a string or has a module type (JSON, Bloom filter). Racing Bloom filters are never dropped, and
+// A value is a string or has a module type (JSON, Bloom filter). Racing Bloom filters stay while they fit, and
 // show as their concatenation, which is a filter with the items of all (types/bloom/bloom_filter.h).
 //
 // Bytes: docs/internals/cell-formats.md. Byte 0 is the form and flags. The usual cell, one value of

@@ -150,20 +150,20 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
     size_t bytes = 0;
     for (const Sibling& sibling : cell.siblings) bytes += sibling.bytes.size();
     if (cell.siblings.size() <= max && bytes <= kMaxBytes) return 0;
-    std::vector<const Sibling*> values = ranked_values(cell);
-    std::erase_if(values, [](const Sibling* value) { return value->type == ValueType::bloom; });
-    size_t kept = values.size();
-    while (kept > max || (kept > 1 && bytes > kMaxBytes)) bytes -= values[--kept]->bytes.size();
-    if (kept == values.size()) return 0;
-    const Dot last = values[kept - 1]->dot;
-    const auto is_dropped = [&](const Sibling& sibling) {
-        return !sibling.nil && sibling.type != ValueType::bloom && ranks_before(last, sibling.dot);
-    };
+    std::vector<const Sibling*> values, filters;
+    for (const Sibling* value : ranked_values(cell))
+        (value->type == ValueType::bloom ? filters : values).push_back(value);
     std::vector<Dot> dropped;
-    for (const Sibling& sibling : cell.siblings) {
-        if (is_dropped(sibling)) dropped.push_back(sibling.dot);
-    }
-    erase_from(cell.siblings, is_dropped);
+    const auto drop_last = [&](std::vector<const Sibling*>& ranked) {
+        bytes -= ranked.back()->bytes.size();
+        dropped.push_back(ranked.back()->dot);
+        ranked.pop_back();
+    };
+    while (values.size() > max || (values.size() > 1 && bytes > kMaxBytes)) drop_last(values);
+    while (filters.size() > 1 && bytes > kMaxBytes) drop_last(filters);
+    std::ranges::sort(dropped);
+    erase_from(cell.siblings,
+               [&](const Sibling& sibling) { return std::ranges::binary_search(dropped, sibling.dot); });
     erase_from(cell.expiries,
                [&](const ExpirySibling& expiry) { return std::ranges::binary_search(dropped, expiry.dot); });
     return dropped.size();

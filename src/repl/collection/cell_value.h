@@ -30,7 +30,7 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value);
 
 /// Keeps the `max` (at least one) highest ranked values and tells how many went, their expiries with them:
 /// covered by the context they are gone for every copy. Deletes and Bloom filters stay, and don't count.
-/// It keeps fewer if the siblings would outgrow a record.
+/// If the siblings would outgrow a record, more values go, and then the lowest ranked filters.
 size_t drop_lowest_values(Cell& cell, size_t max);
 
 /// The collection that commands see: null when there's none, or a string that ranks before all of them. `heads`: of all
