@@ -621,6 +621,14 @@ void Store::hold_pages(uint64_t collection) {
 void Store::release_pages(uint64_t collection) {
     index_->condemned.release(collection);
 }
+std::optional<PageOwner> Store::revive_pages(WriteBatch& batch, uint64_t collection) {
+    const auto condemned = index_->condemned.withdraw(collection);
+    if (!condemned) return std::nullopt;
+    const PageName name(collection, PageName::kCondemned);
+    const KeyRef mark = name.ref(condemned->slot, hash_seed());
+    erase(batch, condemned->db, mark, lookup(condemned->db, mark).record, Removal::deleted);
+    return condemned->owner;
+}
 bool Store::frees_pages() const {
     return index_->condemned.is_freeing();
 }

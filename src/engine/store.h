@@ -135,6 +135,9 @@ class Store final : public RecordStore {
     /// flushed. Call hold_pages() while a key names them, under their lock; release_pages() from any thread.
     void hold_pages(uint64_t collection);
     void release_pages(uint64_t collection);
+    /// Keeps held pages that lost their key during this hold of their lock. The batch must give them that key again.
+    /// Returns their last owner, or nothing if they still have one. Not for moved pages.
+    std::optional<PageOwner> revive_pages(WriteBatch& batch, uint64_t collection);
     /// Memory is about to be given back by that. Any thread, no lock.
     bool frees_pages() const;
     /// Switching the log: on writes a base of everything before it returns, blocking on the disk; not

@@ -8,6 +8,7 @@
 #include <mutex>
 #include <optional>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "engine/format/pages.h"
@@ -47,6 +48,11 @@ class CondemnedPages {
     void hold(uint64_t collection) {
         const std::lock_guard guard(mutex_);
         ++held_[collection].holders;
+    }
+    /// Undoes add() for a held collection. Returns nothing if it wasn't added.
+    std::optional<CondemnedValue> withdraw(uint64_t collection) {
+        const std::lock_guard guard(mutex_);
+        return std::exchange(held_.at(collection).condemned, std::nullopt);
     }
     /// Call it once for each hold().
     void release(uint64_t collection) {

@@ -1,7 +1,6 @@
 #include "keyspace/cells/cell_undo.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/keyspace.h"
@@ -10,25 +9,6 @@
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
-namespace {
-
-bool still_owns_pages(const Record* present, const PageSnapshot& snapshot) {
-    const auto owner = present == nullptr ? std::nullopt : page_owner(ValueType::cell, present->value());
-    return owner && owner->collection == snapshot.owner().collection;
-}
-
-/// The cell as it was when the snapshot was opened. Pages that no cell owns any more can still be read,
-/// because they are freed under the shard's lock.
-std::optional<std::string> whole_of_snapshot(Store& store, SlotId slot, const PageSnapshot& snapshot) {
-    StoredPages pages(store, slot, snapshot.owner().collection, &snapshot.earlier);
-    try {
-        return whole_cell(snapshot.head, pages);
-    } catch (const StoredPages::Missing&) {
-        return std::nullopt;
-    }
-}
-
-}  // namespace
 
 Record* CellUndo::record_of(const KeyRef& key) const {
     return cells_.store().lookup(0, key).record;
@@ -43,6 +23,7 @@ bool CellUndo::note(std::string_view name, int64_t now_ms) {
     bytes_ += name.size() + cell.size();
     PageSnapshot* const snapshot =
         is_paged_cell(cell) ? &cells_.cluster().snapshots->open(key.shard(), cell, now_ms) : nullptr;
+    if (snapshot != nullptr) cells_.store().hold_pages(snapshot->owner().collection);
     earlier_.emplace(name, Earlier{key.shard(), std::string(cell), snapshot});
     return true;
 }
@@ -68,33 +49,26 @@ void CellUndo::end() {
 }
 
 void CellUndo::clear() {
-    for (const auto& [name, earlier] : earlier_)
-        if (earlier.snapshot != nullptr)
-            cells_.cluster().snapshots->close(cells_.store(), earlier.shard, *earlier.snapshot);
+    for (const auto& [name, earlier] : earlier_) {
+        if (earlier.snapshot == nullptr) continue;
+        cells_.store().release_pages(earlier.snapshot->owner().collection);
+        cells_.cluster().snapshots->close(cells_.store(), earlier.shard, *earlier.snapshot);
+    }
     is_recording_ = false;
     bytes_ = 0;
     earlier_.clear();
 }
 
-bool CellUndo::prepare_roll_back() {
+bool CellUndo::can_roll_back() const {
     const auto is_damaged = [](const auto& page) { return page.second.state == PageCopy::State::damaged; };
-    for (auto& [name, earlier] : earlier_) {
-        if (!is_paged_cell(earlier.cell)) continue;
-        if (std::ranges::any_of(earlier.snapshot->earlier, is_damaged)) return false;
-        const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
-        if (still_owns_pages(record_of(key), *earlier.snapshot)) continue;
-        // The pages are about to be freed, so the value is stored again.
-        bytes_ += cell_weight(earlier.cell);
-        if (bytes_ > max_bytes_) return false;
-        auto whole = whole_of_snapshot(cells_.store(), key.slot, *earlier.snapshot);
-        if (!whole) return false;
-        earlier.cell = *std::move(whole);
-    }
-    return true;
+    return std::ranges::none_of(earlier_, [&](const auto& noted) {
+        const PageSnapshot* const snapshot = noted.second.snapshot;
+        return snapshot != nullptr && std::ranges::any_of(snapshot->earlier, is_damaged);
+    });
 }
 
 void CellUndo::restore_pages(WriteBatch& batch, SlotId slot, const PageSnapshot& snapshot,
-                             const Record& present, int64_t now_ms) {
+                             const Record* present, int64_t now_ms) {
     PageOverlay overlay(cells_.store(), batch, now_ms);
     overlay.cold.read_in_place = true;
     overlay.snapshots = cells_.cluster().snapshots.get();  // another replica may be fetching the value
@@ -109,7 +83,8 @@ void CellUndo::restore_pages(WriteBatch& batch, SlotId slot, const PageSnapshot&
         else
             erase(page);
     }
-    const PageNumber bound = page_owner(ValueType::cell, present.value())->bound;
+    const auto dropped = cells_.store().revive_pages(batch, snapshot.owner().collection);
+    const PageNumber bound = dropped ? dropped->bound : page_owner(ValueType::cell, present->value())->bound;
     for (PageNumber page = snapshot.owner().bound; page < bound; ++page) erase(page);
     overlay.store();
 }
@@ -118,8 +93,9 @@ void CellUndo::roll_back(WriteBatch& batch, int64_t now_ms) {
     for (const auto& [name, earlier] : earlier_) {
         const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
         Record* const present = record_of(key);
-        if (present == nullptr || present->value() == earlier.cell) continue;
-        if (is_paged_cell(earlier.cell)) restore_pages(batch, key.slot, *earlier.snapshot, *present, now_ms);
+        // A deleted linearizable key leaves no tombstone.
+        if (present == nullptr ? earlier.cell.empty() : present->value() == earlier.cell) continue;
+        if (is_paged_cell(earlier.cell)) restore_pages(batch, key.slot, *earlier.snapshot, present, now_ms);
         if (earlier.cell.empty())
             cells_.forget(batch, key, present);
         else

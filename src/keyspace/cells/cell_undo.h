@@ -4,6 +4,7 @@
 //
 // For a cell in pages it keeps the head and a snapshot (keyspace/page_snapshots.h), so the cost is that of
 // the pages that change. Their deltas stay out of the backlog, from which other threads could send them.
+// The pages of a deleted value aren't freed until the recording ends.
 //
 // Thread rule: the worker's thread, under the locks of the command.
 #pragma once
@@ -45,10 +46,9 @@ class CellUndo {
     /// Takes a delta of a noted cell, which end() adds to the backlog. Returns false for any other cell.
     bool hold_delta(std::string_view name, std::string_view delta, const DeltaBacklog::Origin& origin);
 
-    /// Reads what roll_back() needs. Returns false if a page is damaged, or if the command has dropped pages
-    /// beyond max_bytes().
-    bool prepare_roll_back();
-    /// Restores the noted cells, and ends the recording. prepare_roll_back() must have succeeded.
+    /// Returns false if a page that the command has replaced was damaged.
+    bool can_roll_back() const;
+    /// Restores the noted cells, and ends the recording. can_roll_back() must be true.
     void roll_back(WriteBatch& batch, int64_t now_ms);
 
   private:
@@ -60,7 +60,7 @@ class CellUndo {
     };
 
     Record* record_of(const KeyRef& key) const;
-    void restore_pages(WriteBatch& batch, SlotId slot, const PageSnapshot& snapshot, const Record& present,
+    void restore_pages(WriteBatch& batch, SlotId slot, const PageSnapshot& snapshot, const Record* present,
                        int64_t now_ms);
     void clear();
 

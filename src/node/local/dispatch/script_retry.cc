@@ -118,8 +118,8 @@ void keep_script(WorkerCore& worker, const ClientCore& client) {
 
 bool can_take_back_script(WorkerCore& worker) {
     worker.keyspaces[0]->finish();  // pending changes become cells
-    CellUndo& undo = worker.run.cells->undo;
-    return undo.is_recording() && undo.prepare_roll_back();
+    const CellUndo& undo = worker.run.cells->undo;
+    return undo.is_recording() && undo.can_roll_back();
 }
 
 void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
