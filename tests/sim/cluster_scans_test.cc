@@ -111,12 +111,6 @@ TEST_F(ClusterScans, ASlotIsReturnedWholeWhereAPositionWouldNotDo) {
     step(scan, 20);
     EXPECT_EQ(scan.largest_page, 400U);
 
-    ClusterCore& holder = core(holder_of_tag());
-    auto same_tags = std::make_shared<Topology>(*holder.topology());
-    same_tags->peers.front().actor = holder.actor ^ ScanCursor::kReplicaTags;
-    holder.publish(std::move(same_tags));
-    EXPECT_EQ(scan_all(20).largest_page, 400U);
-
     // After its restart the node can't know whether the other member is of an older release.
     cluster_.run_for(2 * kS);
     for (const unsigned machine : {0U, 1U}) cluster_.crash(machine);
@@ -124,6 +118,23 @@ TEST_F(ClusterScans, ASlotIsReturnedWholeWhereAPositionWouldNotDo) {
     cluster_.run_for(8 * kS);
     call(0, "CONFIG SET read-consistency one");
     EXPECT_EQ(scan_all(20).largest_page, 400U);
+}
+
+TEST_F(ClusterScans, RestartsChangeNoTag) {
+    form(2);
+    add_keys("{t}", 400);
+    Scan scan;
+    while (scan.keys.empty() && scan.calls < 2000) step(scan, 20);
+    const ScanCursor cursor = ScanCursor::decode(std::stoull(scan.cursor));
+    ASSERT_NE(cursor.position, 0U);
+    EXPECT_EQ(cursor.replica / kMaxRingMembers, ring(0).epoch);
+    EXPECT_EQ(ring(0).members.at(cursor.replica % kMaxRingMembers).id, cluster_.machine(holder_of_tag()).id);
+    cluster_.run_for(2 * kS);
+    for (const unsigned machine : {0U, 1U}) cluster_.crash(machine);
+    for (const unsigned machine : {0U, 1U}) ASSERT_TRUE(cluster_.start(machine));
+    cluster_.run_for(10 * kS);
+    while (scan.cursor != "0" && scan.calls < 2000) step(scan, 20);
+    EXPECT_EQ(scan.keys, keys_);
 }
 
 class LinearizableScans : public ClusterScans {

@@ -24,7 +24,7 @@ struct ScanCursor {
 
     SlotId slot = 0;
     uint64_t position = 0;      // the leading bits of a position in the replica's index
-    uint64_t replica = 0;       // a tag of that index's order
+    uint64_t replica = 0;       // the ring's epoch (10 bits), and the replica's place among its members (8)
     bool is_restarted = false;  // the slot was begun on another replica before
 
     static constexpr ScanCursor decode(uint64_t number) {

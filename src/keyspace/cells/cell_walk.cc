@@ -11,17 +11,13 @@
 namespace torc {
 namespace {
 
-uint64_t scan_tag_of(ActorId actor) {
-    return actor % ScanCursor::kReplicaTags;
-}
-
-/// False if another node would misread this node's positions, or has positions that look like them.
-bool may_use_scan_positions(const ClusterCore& cluster, const Topology& topology) {
-    const auto has_same_tag = [&](const Peer& peer) {
-        return scan_tag_of(peer.actor) == scan_tag_of(cluster.actor);
-    };
-    return cluster.scans_within_slots.load(std::memory_order_relaxed) &&
-           std::ranges::none_of(topology.peers, has_same_tag);
+/// Returns nothing if this node must not use positions, because another node could misread them.
+std::optional<uint64_t> own_scan_tag(const ClusterCore& cluster, const RingState& ring) {
+    const auto self = std::ranges::find(ring.members, cluster.self, &RingMember::id);
+    if (self == ring.members.end() || !cluster.scans_within_slots.load(std::memory_order_relaxed))
+        return std::nullopt;
+    const auto index = static_cast<uint64_t>(self - ring.members.begin());
+    return (ring.epoch * kMaxRingMembers + index) % ScanCursor::kReplicaTags;
 }
 
 }  // namespace
@@ -112,12 +108,11 @@ std::optional<ScanCursor> CellWalk::step_from(ScanCursor at, const Visit& visit)
     };
     const ShardId shard = shard_of(at.slot);
     if (!lock(shard)) return std::nullopt;
-    const uint64_t replica = scan_tag_of(run_.cells->cluster().actor);
+    const auto replica = own_scan_tag(run_.cells->cluster(), run_.topology->ring->state());
     const bool restarts = at.position != 0 && at.replica != replica;
     // Replicas that are asked in turn would restart a slot for ever. Smaller steps may also repeat a key,
     // which KEYS must not.
-    if ((restarts && at.is_restarted) || !run_.walk.listed_pattern.empty() ||
-        !may_use_scan_positions(run_.cells->cluster(), *run_.topology)) {
+    if ((restarts && at.is_restarted) || !run_.walk.listed_pattern.empty() || !replica) {
         visit_slot(at.slot, visit);
         return start_of(at.slot + 1U);
     }
@@ -130,7 +125,7 @@ std::optional<ScanCursor> CellWalk::step_from(ScanCursor at, const Visit& visit)
     // The store skips the shards in which it has no keys, but other nodes may have some.
     if (bucket == 0 || Store::scan_shard(bucket) != shard) return start_of((shard + 1U) * kSlotsPerShard);
     const auto slot = static_cast<SlotId>(bucket / HashIndex::kEndPosition);
-    return ScanCursor{slot, bucket % HashIndex::kEndPosition / kGrain, replica, restarts || at.is_restarted};
+    return ScanCursor{slot, bucket % HashIndex::kEndPosition / kGrain, *replica, restarts || at.is_restarted};
 }
 
 std::optional<std::string_view> CellWalk::draw_key(ShardId shard) {
