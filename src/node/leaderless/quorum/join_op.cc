@@ -76,9 +76,24 @@ void JoinOp::find_needed_former_replicas() {
         const auto may_hold = [&](const std::string& key) {
             return former.copies == peers_.cluster.placement.copies(key) && former.shards[shard_of(key_slot(key))];
         };
-        if (former.node != peers_.cluster.self && std::ranges::any_of(keys_, may_hold))
-            needed_former_.push_back(former.node);
+        if (former.node == peers_.cluster.self || std::ranges::none_of(keys_, may_hold)) continue;
+        if (std::ranges::count(needed_former_, former.node) == 0) needed_former_.push_back(former.node);
+        // At other levels, the majority of one datacenter counts.
+        const size_t replicas =
+            terms_.level == Consistency::quorum ? peers_.plans.plan(shard_, former.copies).owners : former.copies;
+        former_minority_ = std::min(former_minority_, replicas / 2);
     }
+}
+
+/// A write from before the switch reached a majority of the replicas of that time. Each of those is still a replica,
+/// is awaited, or has handed the write to all present replicas. So a minority may be silent.
+bool JoinOp::overlaps_former_quorums(const Quorum& answered) const {
+    if (needed_former_.empty() || !terms_.needs_former_replicas) return true;
+    if (terms_.level == Consistency::all || terms_.own_damaged) return false;
+    size_t silent = needed_former_.size();
+    for (size_t i = 0; i < plan_->owners; ++i)
+        if (!answered.counted(i) && std::ranges::count(needed_former_, plan_->replicas[i].id) == 0) ++silent;
+    return silent <= former_minority_;
 }
 
 /// Keys with a reduced replication factor change their replicas when a switch of coordinators reorders the
@@ -107,7 +122,9 @@ bool JoinOp::ask_replicas() {
     phase_ = Phase::reading;
     if (!needed_former_.empty() && terms_.needs_former_replicas) {
         terms_.must = true;
-        return finish(false);
+        Quorum reachable = quorum_;
+        for (const Answer& answer : answers_) reachable.count(answer.place);
+        if (!overlaps_former_quorums(reachable)) return finish(false);
     }
     if (answers_.empty()) {
         if (former_.empty() || terms_.own_damaged) return finish(met());
@@ -168,6 +185,7 @@ void JoinOp::own_is_damaged() {
 }
 
 bool JoinOp::met() const {
+    if (!overlaps_former_quorums(quorum_)) return false;
     if (quorum_.met() || !terms_.own_damaged) return quorum_.met();
     for (size_t i = 0; i < plan_->owners; ++i)
         if (!plan_->replicas[i].self && !quorum_.counted(i)) return false;

@@ -34,7 +34,7 @@ struct JoinTerms {
     bool own_damaged = false;
     /// The other replicas' cells are merged even if the log fails.
     bool merges_unlogged = false;
-    /// The command gets -NOREPLICAS unless each former replica that has yet to hand a key off answers.
+    /// The command gets -NOREPLICAS if a write may be only on replicas and former replicas that don't answer.
     bool needs_former_replicas = true;
 };
 
@@ -67,6 +67,7 @@ class JoinOp final : public BusOp {
         bool lacks_more = false;                 // than it was sent
     };
     void find_needed_former_replicas();
+    bool overlaps_former_quorums(const Quorum& answered) const;
     bool ask_former_replicas();
     bool on_former_reply(NodeId from, std::string_view changes);
     bool ask_replicas();
@@ -113,6 +114,7 @@ class JoinOp final : public BusOp {
     Phase phase_ = Phase::collecting;
     std::vector<Answer> former_;  // of owners that may still have to hand the keys off; no quorum counts them
     std::vector<NodeId> needed_former_;  // that haven't answered yet
+    size_t former_minority_ = SIZE_MAX;  // so many nodes can't have been a write's quorum
     std::vector<Answer> answers_;
     bool has_fetched_ = false;  // what stands behind heads
     NodeId newer_replica_ = 0;

@@ -199,5 +199,44 @@ TEST_F(Joins, ASubstituteWithoutACopyAsksToo) {
     EXPECT_THAT((*client_)("SET " + key + " v"), StartsWith("-NOREPLICAS"));
 }
 
+/// The key has three copies on four owners. The fourth was a replica before a switch, and is down.
+class JoinsAfterASwitch : public Joins {
+  protected:
+    void SetUp() override {
+        start_cluster({kB, kC, kD}, {"--key-policy", "k", "replication-factor=3"}, 4);
+        client_ = &connect();
+        key_ = "k{" + key_with_owners({self}) + "}";
+        const RingTable table(ring);
+        const auto owners = table.owners(shard_of_key(key_));
+        owners_.assign(owners.begin(), owners.end());
+        take_down(owners_[3]);
+    }
+    void take_down(NodeId id) {
+        alive(id, Liveness::down);
+        publish();
+        auto topology = std::make_shared<Topology>(*core().topology());
+        topology->former_replicas = {{.node = owners_[3], .copies = 3, .shards = ~ShardSet(), .was_absent = true}};
+        core().publish(std::move(topology));
+        settle();
+    }
+
+    std::vector<NodeId> owners_;
+};
+
+TEST_F(JoinsAfterASwitch, AllPresentReplicasMakeUpForOneFormerReplica) {
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    const uint64_t op = read_to(owners_[1]).op();
+    answer_with(owners_[1], op, "");
+    EXPECT_EQ(client_->take(), "");
+    answer_with(owners_[2], op, change_of(key_, cell_of("old", 99, stamp_now())));
+    ack(owners_[1], op);
+    EXPECT_EQ(client_->take(), "$3\r\nold\r\n");
+}
+
+TEST_F(JoinsAfterASwitch, TwoSilentNodesMayHaveBeenAMajority) {
+    take_down(owners_[2]);
+    EXPECT_THAT((*client_)("GET " + key_), StartsWith("-NOREPLICAS"));
+}
+
 }  // namespace
 }  // namespace torc
