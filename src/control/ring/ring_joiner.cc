@@ -46,10 +46,17 @@ std::string obstacle_of_swaps(const AdmissionTerms& terms, uint16_t bus_version,
            "with an empty directory, and import the keys";
 }
 
-/// A new member wouldn't know that a former replica still has keys. Returns the reason to wait, or "".
-std::string awaited_handoff(const Topology& topology, const RingStep& step) {
-    const auto former = std::ranges::find_if(topology.former_replicas, &FormerReplica::was_absent);
-    if (step.kind == RingStep::Kind::replace || former == topology.former_replicas.end()) return {};
+/// Says what forbids this kind of step, a join or a replacement; empty if nothing does.
+std::string obstacle_to_step(const ClusterCore& cluster, const RingStep& step, bool has_old_keys) {
+    if (step.kind == RingStep::Kind::replace) {
+        if (!has_old_keys || !cluster.rounds->is_automatic() || cluster.rounds->fence() == 0) return {};
+        return "its data could bring deleted keys back. To replace a member, start it with an empty "
+               "directory";
+    }
+    // A new member wouldn't know that a former replica still has keys.
+    const auto topology = cluster.topology();
+    const auto former = std::ranges::find_if(topology->former_replicas, &FormerReplica::was_absent);
+    if (former == topology->former_replicas.end()) return {};
     return fmt::format("node {} has yet to hand off keys: start it or replace it", node_name(former->node));
 }
 
@@ -237,31 +244,45 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms, boo
         state_.keeper.is_busy())
         return;
     // Forgotten, and not yet heard of again: nobody would listen to it.
-    if (state_.membership.find(joiner) == nullptr) return;
-    const bool is_old = state_.links.version(joiner) < kBusVersionLinearizable;
-    std::string obstacle = is_old && ring.has_used_levels()
-                               ? "it runs a release that doesn't support linearizable keys"
-                               : obstacle_to_joining(terms, ring.linearizable);
-    if (obstacle.empty()) obstacle = obstacle_of_swaps(terms, state_.links.version(joiner), ring);
-    if (obstacle.empty()) obstacle = obstacle_to_moving(cluster_, state_.now_ms());
-    const NodeId predecessor = predecessor_of(state_.membership.find(joiner)->facts, state_, cluster_);
+    const Member* const known = state_.membership.find(joiner);
+    if (known == nullptr) return;
+    std::string obstacle = obstacle_to_admission(joiner, terms);
     // A member that the operator has named comes first.
-    if (obstacle.empty() && predecessor != 0 && ring.member(step.node) == nullptr) {
-        if (ring.member(cluster_.self) == nullptr)
-            return;  // a refusal would keep the node from asking a member
+    const NodeId predecessor =
+        ring.member(step.node) == nullptr ? predecessor_of(known->facts, state_, cluster_) : 0;
+    if (obstacle.empty() && predecessor != 0) {
+        // A refusal would keep the node from asking a member.
+        if (ring.member(cluster_.self) == nullptr) return;
         step.kind = RingStep::Kind::replace;
         step.node = predecessor;
+    }
+    if (obstacle.empty()) obstacle = obstacle_to_step(cluster_, step, terms.has_own_keys && !started_empty);
+    if (obstacle.empty() && predecessor != 0)
         obstacle = obstacle_to_succession(predecessor, state_, cluster_);
-    }
-    if (obstacle.empty()) obstacle = awaited_handoff(*cluster_.topology(), step);
-    if (step.kind == RingStep::Kind::replace && terms.has_own_keys && !started_empty &&
-        cluster_.rounds->is_automatic() && cluster_.rounds->fence() != 0)
-        obstacle =
-            "its data could bring deleted keys back. To replace a member, start it with an empty directory";
-    if (!obstacle.empty()) {
-        state_.keeper.note_once(fmt::format("Node {} can't join: {}", node_name(joiner), obstacle));
-        return state_.links.send(joiner, ControlFrame::join_refusal, obstacle);
-    }
+    if (!obstacle.empty()) return refuse(joiner, obstacle);
+    propose_admission(std::move(step));
+}
+
+/// Says why the node can neither join nor replace a member; empty if it can.
+std::string RingJoiner::obstacle_to_admission(NodeId joiner, const AdmissionTerms& terms) const {
+    const RingState& ring = state_.ring();
+    const uint16_t version = state_.links.version(joiner);
+    if (version < kBusVersionLinearizable && ring.has_used_levels())
+        return "it runs a release that doesn't support linearizable keys";
+    std::string obstacle = obstacle_to_joining(terms, ring.linearizable);
+    if (obstacle.empty()) obstacle = obstacle_of_swaps(terms, version, ring);
+    if (obstacle.empty()) obstacle = obstacle_to_moving(cluster_, state_.now_ms());
+    return obstacle;
+}
+
+void RingJoiner::refuse(NodeId joiner, const std::string& reason) {
+    state_.keeper.note_once(fmt::format("Node {} can't join: {}", node_name(joiner), reason));
+    state_.links.send(joiner, ControlFrame::join_refusal, reason);
+}
+
+void RingJoiner::propose_admission(RingStep step) {
+    const RingState& ring = state_.ring();
+    const NodeId joiner = step.member.id;
     step.of_epoch = ring.epoch;
     step.may_be_spare = state_.links.version(joiner) >= kBusVersionSpares &&
                         state_.member_older_than(kBusVersionSpares) == nullptr;

@@ -56,6 +56,9 @@ class RingJoiner {
     void on_meet_request(NodeId from, uint64_t their_cluster, uint64_t their_members,
                          const AdmissionTerms& theirs);
     void on_join_request(RingStep step, const AdmissionTerms& terms, bool started_empty);
+    std::string obstacle_to_admission(NodeId joiner, const AdmissionTerms& terms) const;
+    void refuse(NodeId joiner, const std::string& reason);
+    void propose_admission(RingStep step);
     AdmissionTerms terms_for(NodeId peer) const;
     void dial_seeds();
     void seek_ring();
