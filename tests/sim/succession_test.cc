@@ -221,6 +221,49 @@ TEST_P(AutoReaping, WaitsForTheOtherBackupsOfARestoredCluster) {
 INSTANTIATE_TEST_SUITE_P(Common, AutoReaping, testing::Values(ClusterMode{false, true, 3}),
                          testing::PrintToStringParamName());
 
+class OutdatedBesideSpares : public SuccessionFixture {
+  protected:
+    void outdate_snapshots() {
+        ASSERT_TRUE(core(0).topology()->ring->owned(cluster_.machine(4).id).none());
+        for (const unsigned machine : {1u, 4u}) take_snapshot(machine);
+        delete_and_purge();
+    }
+};
+
+TEST_P(OutdatedBesideSpares, RefillsWhileASpareIsDown) {
+    outdate_snapshots();
+    cluster_.crash(4);
+    restart_on(1, "/snapshot");
+    EXPECT_EQ(await_exit(1), kRestartExitCode);
+}
+
+TEST_P(OutdatedBesideSpares, RefillsAlthoughASpareIsOutdatedToo) {
+    outdate_snapshots();
+    for (const unsigned machine : {1u, 4u}) restart_on(machine, "/snapshot");
+    EXPECT_EQ(await_exit(1), kRestartExitCode);
+    EXPECT_EQ(cells(0).keys, 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(OtherModes, OutdatedBesideSpares, testing::Values(ClusterMode{false, false, 5}),
+                         testing::PrintToStringParamName());
+
+class SlowReturn : public SuccessionFixture {};
+
+TEST_P(SlowReturn, AnOutdatedMemberServesOnceTheMissingOneIsRemoved) {
+    take_snapshot(1);
+    delete_and_purge();
+    cluster_.crash(2);
+    restart_on(1, "/snapshot");
+    cluster_.run_for(20 * kS);
+    ASSERT_TRUE(core(1).rounds->is_behind());
+    ASSERT_EQ(ask(0, "TORC.RING FORCE-REMOVE " + node_name(cluster_.machine(2).id)), "+OK\r\n");
+    ASSERT_TRUE(await([&] { return cluster_.is_quiet(); }));
+    EXPECT_EQ(ask(1, "APPEND {t}stays er"), ":5\r\n");
+}
+
+INSTANTIATE_TEST_SUITE_P(OtherModes, SlowReturn, testing::Values(ClusterMode{false, true, 3}),
+                         testing::PrintToStringParamName());
+
 class DrainedNode : public SuccessionFixture {};
 
 TEST_P(DrainedNode, EndsItsHandoffAfterAStall) {

@@ -100,11 +100,11 @@ bool ReapingRounds::is_behind() const {
     return reached() < fence() && ring_.member(self_) != nullptr;
 }
 
-std::optional<bool> ReapingRounds::is_current(NodeId member) const {
+std::optional<ProgressMessage> ReapingRounds::report_of(NodeId member) const {
     const std::lock_guard guard(mutex_);
     const auto other = others_.find(member);
     if (other == others_.end()) return std::nullopt;
-    return other->second.reached >= fence();
+    return other->second;
 }
 
 void ReapingRounds::pass_fence() {

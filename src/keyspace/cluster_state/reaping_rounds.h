@@ -85,9 +85,8 @@ class ReapingRounds {
     void hear_fence(NodeId from, Round fence);
     /// This node is a member, and may hold values whose deletion the others have forgotten.
     bool is_behind() const;
-    /// Whether the round that this member has reported passes the fence; nothing without a report under this
-    /// ring.
-    std::optional<bool> is_current(NodeId member) const;
+    /// Returns that member's last report under this ring.
+    std::optional<ProgressMessage> report_of(NodeId member) const;
     /// Makes the other members accept this node's cells although it is behind. Deleted keys may come back.
     void pass_fence();
     /// True while this node is joining with cells that it had outside this cluster.

@@ -18,6 +18,13 @@ constexpr int64_t kStopOutdatedAfterMs = 15'000;
 /// The other outdated members get this long to hear that this node is outdated too.
 constexpr int64_t kKeepOutdatedAfterMs = 3'000;
 
+/// Returns the report of that member's present run; nothing if it is down or hasn't reported yet.
+std::optional<ProgressMessage> live_report(const ReapingRounds& rounds, const Peer* peer) {
+    if (peer == nullptr || peer->liveness != Liveness::alive) return std::nullopt;
+    const auto report = rounds.report_of(peer->id);
+    return report && report->actor == peer->actor ? report : std::nullopt;
+}
+
 }  // namespace
 
 SelfReplacement::SelfReplacement(NodeCore& node)
@@ -33,7 +40,7 @@ void SelfReplacement::step(bool is_outdated) {
     const int64_t now_ms = node_.environment.clock.monotonic_ns() / 1'000'000;
     if (!chosen_at_ms_) {
         log_warning(
-            "The data in {} is an older copy or has lost records. This node waits for all other members",
+            "The data in {} is an older copy or has lost records. This node waits for the other members",
             directory_);
         remedy_ = Remedy::wait;
         chosen_at_ms_ = now_ms;
@@ -73,20 +80,27 @@ SelfReplacement::Remedy SelfReplacement::choose_remedy() const {
     const NodeId joiner = ring.move && ring.move->kind != RingMove::Kind::leave ? ring.move->subject : 0;
     if (has_own_keys_) return Remedy::stop;
     if (joiner == cluster.self) return Remedy::refill;
-    size_t current = 0, outdated = 1;
-    for (const Peer& peer : topology->peers) {
-        const std::optional<bool> is_current = cluster.rounds->is_current(peer.id);
-        if (peer.liveness != Liveness::alive || !is_current) continue;
-        if (*is_current)
+    size_t voters = 1, current = 0;
+    bool is_anyone_missing = false;
+    ShardSet at_risk;  // this node may have the last copy of an acknowledged write
+    for (const RingMember& member : ring.members) {
+        if (member.id == cluster.self || member.id == joiner) continue;
+        const auto report = live_report(*cluster.rounds, topology->peer(member.id));
+        ++voters;
+        is_anyone_missing |= !report;
+        if (report && report->reached >= cluster.rounds->fence()) {
             ++current;
-        else if (peer.id != joiner)
-            ++outdated;
+        } else {
+            at_risk |= topology->ring->owned(member.id);
+        }
     }
+    const bool has_majority = 2 * current > voters;
+    if (has_majority && (at_risk & topology->ring->owned(cluster.self)).none() &&
+        can_replace_members(*topology->ring, cluster.placement))
+        return Remedy::refill;
+    if (!is_anyone_missing) return Remedy::keep_data;
     // A stop lets a working cluster use fallback replicas. A cluster that is still starting needs this node.
-    if (current + outdated < ring.members.size())
-        return 2 * current > ring.members.size() ? Remedy::stop : Remedy::wait;
-    return outdated == 1 && can_replace_members(*topology->ring, cluster.placement) ? Remedy::refill
-                                                                                    : Remedy::keep_data;
+    return has_majority ? Remedy::stop : Remedy::wait;
 }
 
 void SelfReplacement::keep_data() {

@@ -1,6 +1,6 @@
 // Restarts a node empty and under a new id (former_self.h) when the cluster can't use its directory:
 //
-//   - it is below the minimum GC epoch under `early-reaping auto`, and no other member is;
+//   - it is below the minimum GC epoch under `early-reaping auto`, and no other replica of its shards is;
 //   - it was replaced, and runs at the address of a member that is down.
 //
 // The new node then takes the place at its address (control/ring/succession.h). If the other members can't
