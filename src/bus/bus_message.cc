@@ -219,8 +219,9 @@ void append_message(std::string& frame, const RoundMessage& message) {
 }
 
 void append_message(std::string& frame, const ProgressMessage& message) {
-    append_fields(frame, BusKind::progress, shard_set_bytes(message.foreign), message.actor, message.reached,
-                  message.wanted, message.takes_part);
+    std::string rest = shard_set_bytes(message.foreign);
+    if (message.is_refilling) rest.push_back('\1');
+    append_fields(frame, BusKind::progress, rest, message.actor, message.reached, message.wanted, message.takes_part);
 }
 
 void append_message(std::string& frame, const ReadMessage& message) {
@@ -502,7 +503,8 @@ std::optional<RoundMessage> decode_round(std::string_view body) {
 std::optional<ProgressMessage> decode_progress(std::string_view body) {
     WireReader reader(body);
     return reader.finish(ProgressMessage{reader.u64(), reader.u64(), reader.u64(), reader.flag(),
-                                         shard_set_of(reader.raw(kShardSetBytes))});
+                                         shard_set_of(reader.raw(kShardSetBytes)),
+                                         reader.left() != 0 && reader.flag()});
 }
 
 std::optional<ChangedMessage> decode_changed(std::string_view body) {

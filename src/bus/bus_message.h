@@ -302,6 +302,8 @@ struct ProgressMessage {
     uint64_t wanted = 0;  // tombstones wait for this round; always one of the sender's ring
     bool takes_part = false;
     ShardSet foreign = {};  // of these it has held cells that aren't its own, in its last two rounds
+    bool is_refilling = false;  // ReapingRounds::is_refilling()
+    static constexpr uint16_t kRefillingSince = 10;
     friend bool operator==(const ProgressMessage&, const ProgressMessage&) = default;
 };
 

@@ -184,6 +184,8 @@ TEST(BusMessage, RoundsComeBackAsTheyWere) {
     const ProgressMessage progress{1, 2, 3, true, ShardSet().set(1000)};
     EXPECT_EQ(decode_progress(body_of(progress)), progress);
     EXPECT_FALSE(decode_progress(body_of(progress) + "x"));
+    const ProgressMessage refilling{.is_refilling = true};
+    EXPECT_EQ(decode_progress(body_of(refilling)), refilling);
     EXPECT_FALSE(decode_round("short"));
 }
 

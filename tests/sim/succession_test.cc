@@ -38,12 +38,15 @@ class SuccessionFixture : public ClusterModesFixture {
     }
     const ShardCells& cells(unsigned machine) { return core(machine).cells[shard_of(key_slot("t"))]; }
     void take_snapshot(unsigned machine, bool has_identity = true) {
+        copy_to_snapshot(
+            machine, [&](std::string_view name) { return has_identity || !name.starts_with("cluster-"); });
+    }
+    void copy_to_snapshot(unsigned machine, const std::function<bool(std::string_view)>& is_copied) {
         Disk& disk = *cluster_.machine(machine).disk;
         ASSERT_TRUE(disk.make_directory("/snapshot"));
         const auto names = disk.list("/data");
         for (const std::string& name : names.value())
-            if (const auto bytes = read_file(disk, "/data/" + name);
-                bytes && (has_identity || !name.starts_with("cluster-")))
+            if (const auto bytes = read_file(disk, "/data/" + name); bytes && is_copied(name))
                 (void)replace_file(disk, "/snapshot/" + name, *bytes);
     }
     void lower_threshold() {
@@ -191,6 +194,22 @@ TEST_P(AutoReaping, RestartsAClusterWhoseLogsWereSwitchedOff) {
     ASSERT_TRUE(await([&] { return core(0).rounds->is_behind(); }));
     await_whole_ring();
     EXPECT_EQ(ask(1, "GET {t}stays"), bulk("old"));
+}
+
+TEST_P(AutoReaping, KeepsTheOnlySaveOfAClusterWithoutLogs) {
+    for (unsigned machine = 0; machine < 3; ++machine)
+        ASSERT_EQ(ask(machine, "CONFIG SET appendonly no save \"\""), "+OK\r\n");
+    delete_and_purge();
+    cluster_.crash(0);
+    for (const unsigned machine : {1u, 2u}) {
+        copy_to_snapshot(machine, [](std::string_view name) { return name.starts_with("cluster-"); });
+        restart_on(machine, "/snapshot");
+    }
+    cluster_.run_for(10 * kS);  // the empty members get in sync with each other
+    restart_on(0, "/data");
+    await_whole_ring();
+    EXPECT_EQ(ask(1, "GET {t}stays"), bulk("old"));
+    EXPECT_TRUE(await([&] { return !core(1).rounds->is_refilling(); }));
 }
 
 TEST_P(AutoReaping, RefusesABackupInThePlaceOfAMember) {

@@ -112,12 +112,17 @@ void ReapingRounds::pass_fence() {
     reached_ = opened_at_ = std::max(reached(), fence());
 }
 
+void ReapingRounds::set_refilling(bool is_refilling) {
+    const std::lock_guard guard(mutex_);
+    is_refilling_ = is_refilling;
+}
+
 // ---- going through rounds
 
 ProgressMessage ReapingRounds::progress() const {
     const std::lock_guard guard(mutex_);
     // The message covers two rounds: a member may miss one report, but no member gets further without it.
-    return {actor_, reached(), wanted_, is_willing(), held_[1] | held_[2]};
+    return {actor_, reached(), wanted_, is_willing(), held_[1] | held_[2], is_refilling()};
 }
 
 void ReapingRounds::hear(NodeId from, const ProgressMessage& progress) {

@@ -91,6 +91,10 @@ class ReapingRounds {
     void pass_fence();
     /// True while this node is joining with cells that it had outside this cluster.
     bool brings_keys() const { return brings_keys_.load(); }
+    /// True from an empty restart without a log until all members are in sync. Such a node passes the fence,
+    /// but can't refill another.
+    bool is_refilling() const { return is_refilling_.load(); }
+    void set_refilling(bool is_refilling);
 
     // ---- going through rounds
     ProgressMessage progress() const;
@@ -139,7 +143,7 @@ class ReapingRounds {
     const NodeId self_;
     const uint64_t actor_;
     mutable std::mutex mutex_;  // also guards changes to the atomics
-    std::atomic<bool> in_use_{false}, is_automatic_{false}, brings_keys_{false};
+    std::atomic<bool> in_use_{false}, is_automatic_{false}, brings_keys_{false}, is_refilling_{false};
     std::atomic<Round> reached_{0}, fence_{0};
     bool is_open_ = false, takes_part_ = false;
     RingState ring_;

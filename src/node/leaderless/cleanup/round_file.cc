@@ -68,7 +68,7 @@ bool RoundFile::is_behind() {
     return !is_replaced_ && rounds_.is_behind();
 }
 
-Result<std::optional<RoundNotes>> RoundFile::load() const {
+Result<std::optional<RoundNotes>> RoundFile::load() {
     const std::string path = fmt::format("{}/{}", directory_, kRoundFileName);
     if (!node_.environment.disk.exists(path)) return std::nullopt;
     const auto bytes = load_cluster_file(node_.environment.disk, directory_, kRoundFileName);
@@ -85,6 +85,7 @@ Result<std::optional<RoundNotes>> RoundFile::load() const {
     const Lsn now = static_cast<Lsn>(node_.environment.clock.wall_ms()) << 16;
     if (std::max(node_.store->log().last_lsn(), now - 1) < synced && !node_.cluster->is_empty())
         notes.reached = 0;
+    rounds_.set_refilling(synced == kUnlogged && node_.cluster->is_empty());
     return notes;
 }
 

@@ -38,7 +38,7 @@ class RoundFile {
     void step();
 
   private:
-    Result<std::optional<RoundNotes>> load() const;
+    Result<std::optional<RoundNotes>> load();
     Result<void> save();
     bool is_behind();
     std::string remedy() const;

@@ -40,9 +40,12 @@ void RoundRunner::tell_progress() {
     if (progress == told_ && peers_.clock.now_ms() - told_ms_ < kTellAgainMs) return;
     told_ = progress;
     told_ms_ = peers_.clock.now_ms();
-    for (const RingMember& member : peers_.plans.topology().ring->state().members)
-        if (peers_.links.version_of(member.id) >= RoundMessage::kSince)
-            (void)peers_.links.send(member.id, progress);
+    for (const RingMember& member : peers_.plans.topology().ring->state().members) {
+        const auto version = peers_.links.version_of(member.id);
+        ProgressMessage message = progress;
+        if (version < ProgressMessage::kRefillingSince) message.is_refilling = false;
+        if (version >= RoundMessage::kSince) (void)peers_.links.send(member.id, message);
+    }
 }
 
 }  // namespace torc

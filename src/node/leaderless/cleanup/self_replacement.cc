@@ -1,5 +1,7 @@
 #include "node/leaderless/cleanup/self_replacement.h"
 
+#include <algorithm>
+
 #include "base/exit_code.h"
 #include "base/io/log.h"
 #include "control/control_plane.h"
@@ -25,6 +27,16 @@ std::optional<ProgressMessage> live_report(const ReapingRounds& rounds, const Pe
     return report && report->actor == peer->actor ? report : std::nullopt;
 }
 
+bool are_all_members_in_sync(const ClusterCore& cluster) {
+    const auto topology = cluster.topology();
+    return std::ranges::all_of(topology->ring->state().members, [&](const RingMember& member) {
+        const ShardSet& owned = topology->ring->owned(member.id);
+        if (member.id == cluster.self) return (owned & ~cluster.settled_shards()).none();
+        const Peer* const peer = topology->peer(member.id);
+        return live_report(*cluster.rounds, peer) && (owned & peer->unsettled).none();
+    });
+}
+
 }  // namespace
 
 SelfReplacement::SelfReplacement(NodeCore& node)
@@ -35,6 +47,8 @@ SelfReplacement::SelfReplacement(NodeCore& node)
 void SelfReplacement::step(bool is_outdated) {
     if (node_.is_stopping.load()) return;
     track_own_keys();
+    ReapingRounds& rounds = *node_.cluster->rounds;
+    if (rounds.is_refilling() && are_all_members_in_sync(*node_.cluster)) rounds.set_refilling(false);
     if (node_.control->is_displaced()) return restart("belongs to a node that was replaced");
     if (!is_outdated) return chosen_at_ms_.reset();
     const int64_t now_ms = node_.environment.clock.monotonic_ns() / 1'000'000;
@@ -83,6 +97,7 @@ SelfReplacement::Remedy SelfReplacement::choose_remedy() const {
     size_t voters = 1, current = 0;
     bool is_anyone_missing = false;
     ShardSet at_risk;  // this node may have the last copy of an acknowledged write
+    ShardSet intact;   // another replica has kept its data
     for (const RingMember& member : ring.members) {
         if (member.id == cluster.self || member.id == joiner) continue;
         const auto report = live_report(*cluster.rounds, topology->peer(member.id));
@@ -90,10 +105,12 @@ SelfReplacement::Remedy SelfReplacement::choose_remedy() const {
         is_anyone_missing |= !report;
         if (report && report->reached >= cluster.rounds->fence()) {
             ++current;
+            if (!report->is_refilling) intact |= topology->ring->owned(member.id);
         } else {
             at_risk |= topology->ring->owned(member.id);
         }
     }
+    at_risk |= ~intact;
     const bool has_majority = 2 * current > voters;
     if (has_majority && (at_risk & topology->ring->owned(cluster.self)).none() &&
         can_replace_members(*topology->ring, cluster.placement))
@@ -105,7 +122,7 @@ SelfReplacement::Remedy SelfReplacement::choose_remedy() const {
 
 void SelfReplacement::keep_data() {
     log_warning(
-        "This node keeps its old data, because other members have old data too or are too few to refill it. "
+        "This node keeps its old data, because the other members can't refill it. "
         "Keys that were deleted since may come back");
     node_.cluster->rounds->pass_fence();
     (void)node_.environment.disk.remove(path_in(directory_, kLossMarkName));
