@@ -188,7 +188,7 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (what == ControlFrame::member_key && gate() != nullptr)
         if (const auto reply = gate()->on_key_message(body)) state_.links.send(from, what, *reply);
     if (what == ControlFrame::handoffs) handoffs_.on_report(*table_, from, body);
-    if (what == ControlFrame::handoffs && body == HandoffTracker::report(*table_, {}))
+    if (what == ControlFrame::handoffs && !table_->is_member(from) && body == HandoffTracker::report(*table_, {}))
         cluster_.rounds->end_pause(from);
     if (what == ControlFrame::script_kill)
         if (const auto reply = cluster_.script_kills.on_message(from, body)) state_.links.send(from, what, *reply);

@@ -280,6 +280,26 @@ TEST_P(SlowReturn, AnOutdatedMemberServesOnceTheMissingOneIsRemoved) {
     EXPECT_EQ(ask(1, "APPEND {t}stays er"), ":5\r\n");
 }
 
+TEST_P(SlowReturn, AnAbortedJoinerBringsItsKeysAndNoDeletedOnes) {
+    const unsigned joiner = cluster_.add_machine();
+    ASSERT_TRUE(cluster_.start(joiner));
+    cluster_.run_for(kS);
+    ASSERT_EQ(ask(joiner, "SET own v"), "+OK\r\n");
+    node(0).control->meet({SimNet::host_of(joiner), SimNet::kBusPort});
+    ASSERT_TRUE(run_until(10 * kS, [&] { return core(joiner).rounds->brings_keys(); }));
+    isolate(joiner);
+    cluster_.run_for(kS);
+    ASSERT_TRUE(await([&] { return ring(0).members.size() == 3; }));
+    lower_threshold();
+    ASSERT_EQ(ask(0, "DEL {t}gone"), ":1\r\n");
+    cluster_.run_for(20 * kS);
+    cluster_.net.heal();
+    await_whole_ring();
+    EXPECT_EQ(ask(0, "GET own"), bulk("v"));
+    EXPECT_EQ(ask(joiner, "EXISTS {t}gone"), ":0\r\n");
+    EXPECT_TRUE(await([&] { return core(0).rounds->fence() != 0; }));
+}
+
 INSTANTIATE_TEST_SUITE_P(OtherModes, SlowReturn, testing::Values(ClusterMode{false, true, 3}),
                          testing::PrintToStringParamName());
 

@@ -260,6 +260,9 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms, boo
     if (obstacle.empty() && predecessor != 0)
         obstacle = obstacle_to_succession(predecessor, state_, cluster_);
     if (!obstacle.empty()) return refuse(joiner, obstacle);
+    // If the join is aborted, the node can't tell its own keys from copies, and needs the tombstones of
+    // those.
+    if (terms.has_own_keys) cluster_.rounds->pause_for(joiner, ReapingRounds::kJoinPauseMs);
     propose_admission(std::move(step));
 }
 

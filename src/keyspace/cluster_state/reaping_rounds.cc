@@ -45,6 +45,8 @@ void ReapingRounds::adopt(const RingState& ring, bool is_empty) {
     if (is_automatic() && ring_.move && ring_.move->kind == RingMove::Kind::leave && is_member &&
         ring.member(ring_.move->subject) == nullptr)
         pauses_[ring_.move->subject] = {kHandoffPauseMs};
+    for (const RingMember& member : ring.members)
+        if (member.id != self_ && (!ring.move || ring.move->subject != member.id)) pauses_.erase(member.id);
     ring_ = ring;
     ++era_;
     others_.clear();

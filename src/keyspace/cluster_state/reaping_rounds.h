@@ -61,6 +61,8 @@ class ReapingRounds {
 
     /// Under `auto`, the longest pause for a drained node that hasn't reported the end of its handoff.
     static constexpr int64_t kHandoffPauseMs = 600'000;
+    /// Under `auto`, the longest pause for a node that brings keys and hasn't finished its join.
+    static constexpr int64_t kJoinPauseMs = 3'600'000;
 
     ReapingRounds(NodeId self, uint64_t actor) : self_(self), actor_(actor) {}
 
@@ -105,7 +107,8 @@ class ReapingRounds {
     /// Below the fence it would have to keep the keys that were deleted meanwhile, and its drain would never
     /// end.
     void wait_for_leaver();
-    /// Under `auto`, keeps all members from purging early for `ms`, or until end_pause() for that node.
+    /// Under `auto`, keeps all members from purging early for `ms`, until end_pause() for that node, or until
+    /// that node, if it is another one, has joined.
     void pause_for(NodeId node, int64_t ms);
     void end_pause(NodeId node);
     /// Each thread calls this once, when the work that it had in flight at the round's beginning has ended.

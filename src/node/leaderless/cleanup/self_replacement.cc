@@ -82,7 +82,8 @@ void SelfReplacement::track_own_keys() {
     if (node_.cluster->rounds->brings_keys()) {
         if (!has_own_keys_)
             has_own_keys_ = replace_file(disk, path_in(directory_, kOwnKeysMarkName), "").has_value();
-    } else if (has_own_keys_ && node_.cluster->topology()->ring->owned(node_.cluster->self).any()) {
+    } else if (has_own_keys_ && (node_.cluster->is_empty() ||
+                                 node_.cluster->topology()->ring->owned(node_.cluster->self).any())) {
         has_own_keys_ = !disk.remove(path_in(directory_, kOwnKeysMarkName));
     }
 }
