@@ -300,6 +300,17 @@ TEST_P(SlowReturn, AnAbortedJoinerBringsItsKeysAndNoDeletedOnes) {
     EXPECT_TRUE(await([&] { return core(0).rounds->fence() != 0; }));
 }
 
+TEST_P(SlowReturn, AnEmptyFounderWithSeedsServesNothingUntilItHasJoined) {
+    cluster_.machine(0).seeds = {SimNet::host_of(1) + ":" + std::to_string(SimNet::kBusPort)};
+    isolate(0);
+    restart_on(0, "/empty");
+    cluster_.run_for(5 * kS);
+    EXPECT_THAT(ask(0, "GET {t}stays"), testing::StartsWith("-CLUSTERDOWN"));
+    cluster_.net.heal();
+    await_whole_ring();
+    EXPECT_EQ(ask(0, "GET {t}stays"), bulk("old"));
+}
+
 INSTANTIATE_TEST_SUITE_P(OtherModes, SlowReturn, testing::Values(ClusterMode{false, true, 3}),
                          testing::PrintToStringParamName());
 

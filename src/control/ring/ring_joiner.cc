@@ -286,6 +286,9 @@ void RingJoiner::refuse(NodeId joiner, const std::string& reason) {
 void RingJoiner::propose_admission(RingStep step) {
     const RingState& ring = state_.ring();
     const NodeId joiner = step.member.id;
+    if (ring.members.size() == 1 && state_.settings.seeds.empty())
+        log_notice(
+            "Set cluster-seeds on this node too, or it founds another cluster if it loses its directory");
     step.of_epoch = ring.epoch;
     step.may_be_spare = state_.links.version(joiner) >= kBusVersionSpares &&
                         state_.member_older_than(kBusVersionSpares) == nullptr;
