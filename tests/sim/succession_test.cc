@@ -3,6 +3,7 @@
 
 #include "base/exit_code.h"
 #include "control/control_plane.h"
+#include "control/ring/succession.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 #include "node/local/core/node_core.h"
 #include "tests/sim/cluster_modes_fixture.h"
@@ -59,6 +60,15 @@ class SuccessionFixture : public ClusterModesFixture {
         ASSERT_TRUE(await([&] { return cells(a_).tombstones == 0; }));
     }
 };
+
+TEST(Succession, HostNamesTellNodesAtAReusedAddressApart) {
+    MemberFacts member, pod;
+    member.bus = pod.bus = {SimNet::host_of(1), SimNet::kBusPort};
+    EXPECT_TRUE(have_same_address(member, pod));
+    member.hostname = "torc-1";
+    pod.hostname = "torc-3";
+    EXPECT_FALSE(have_same_address(member, pod));
+}
 
 class EmptyNode : public SuccessionFixture {};
 
