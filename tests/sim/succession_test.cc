@@ -3,6 +3,7 @@
 
 #include "base/exit_code.h"
 #include "control/control_plane.h"
+#include "control/ring/succession.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 #include "node/local/core/node_core.h"
 #include "tests/sim/cluster_modes_fixture.h"
@@ -38,12 +39,15 @@ class SuccessionFixture : public ClusterModesFixture {
     }
     const ShardCells& cells(unsigned machine) { return core(machine).cells[shard_of(key_slot("t"))]; }
     void take_snapshot(unsigned machine, bool has_identity = true) {
+        copy_to_snapshot(
+            machine, [&](std::string_view name) { return has_identity || !name.starts_with("cluster-"); });
+    }
+    void copy_to_snapshot(unsigned machine, const std::function<bool(std::string_view)>& is_copied) {
         Disk& disk = *cluster_.machine(machine).disk;
         ASSERT_TRUE(disk.make_directory("/snapshot"));
         const auto names = disk.list("/data");
         for (const std::string& name : names.value())
-            if (const auto bytes = read_file(disk, "/data/" + name);
-                bytes && (has_identity || !name.starts_with("cluster-")))
+            if (const auto bytes = read_file(disk, "/data/" + name); bytes && is_copied(name))
                 (void)replace_file(disk, "/snapshot/" + name, *bytes);
     }
     void lower_threshold() {
@@ -56,6 +60,15 @@ class SuccessionFixture : public ClusterModesFixture {
         ASSERT_TRUE(await([&] { return cells(a_).tombstones == 0; }));
     }
 };
+
+TEST(Succession, HostNamesTellNodesAtAReusedAddressApart) {
+    MemberFacts member, pod;
+    member.bus = pod.bus = {SimNet::host_of(1), SimNet::kBusPort};
+    EXPECT_TRUE(have_same_address(member, pod));
+    member.hostname = "torc-1";
+    pod.hostname = "torc-3";
+    EXPECT_FALSE(have_same_address(member, pod));
+}
 
 class EmptyNode : public SuccessionFixture {};
 
@@ -193,6 +206,22 @@ TEST_P(AutoReaping, RestartsAClusterWhoseLogsWereSwitchedOff) {
     EXPECT_EQ(ask(1, "GET {t}stays"), bulk("old"));
 }
 
+TEST_P(AutoReaping, KeepsTheOnlySaveOfAClusterWithoutLogs) {
+    for (unsigned machine = 0; machine < 3; ++machine)
+        ASSERT_EQ(ask(machine, "CONFIG SET appendonly no save \"\""), "+OK\r\n");
+    delete_and_purge();
+    cluster_.crash(0);
+    for (const unsigned machine : {1u, 2u}) {
+        copy_to_snapshot(machine, [](std::string_view name) { return name.starts_with("cluster-"); });
+        restart_on(machine, "/snapshot");
+    }
+    cluster_.run_for(10 * kS);  // the empty members get in sync with each other
+    restart_on(0, "/data");
+    await_whole_ring();
+    EXPECT_EQ(ask(1, "GET {t}stays"), bulk("old"));
+    EXPECT_TRUE(await([&] { return !core(1).rounds->is_refilling(); }));
+}
+
 TEST_P(AutoReaping, RefusesABackupInThePlaceOfAMember) {
     cluster_.run_for(kS);
     take_snapshot(1, false);
@@ -219,6 +248,80 @@ TEST_P(AutoReaping, WaitsForTheOtherBackupsOfARestoredCluster) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Common, AutoReaping, testing::Values(ClusterMode{false, true, 3}),
+                         testing::PrintToStringParamName());
+
+class OutdatedBesideSpares : public SuccessionFixture {
+  protected:
+    void outdate_snapshots() {
+        ASSERT_TRUE(core(0).topology()->ring->owned(cluster_.machine(4).id).none());
+        for (const unsigned machine : {1u, 4u}) take_snapshot(machine);
+        delete_and_purge();
+    }
+};
+
+TEST_P(OutdatedBesideSpares, RefillsWhileASpareIsDown) {
+    outdate_snapshots();
+    cluster_.crash(4);
+    restart_on(1, "/snapshot");
+    EXPECT_EQ(await_exit(1), kRestartExitCode);
+}
+
+TEST_P(OutdatedBesideSpares, RefillsAlthoughASpareIsOutdatedToo) {
+    outdate_snapshots();
+    for (const unsigned machine : {1u, 4u}) restart_on(machine, "/snapshot");
+    EXPECT_EQ(await_exit(1), kRestartExitCode);
+    EXPECT_EQ(cells(0).keys, 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(OtherModes, OutdatedBesideSpares, testing::Values(ClusterMode{false, false, 5}),
+                         testing::PrintToStringParamName());
+
+class SlowReturn : public SuccessionFixture {};
+
+TEST_P(SlowReturn, AnOutdatedMemberServesOnceTheMissingOneIsRemoved) {
+    take_snapshot(1);
+    delete_and_purge();
+    cluster_.crash(2);
+    restart_on(1, "/snapshot");
+    cluster_.run_for(20 * kS);
+    ASSERT_TRUE(core(1).rounds->is_behind());
+    ASSERT_EQ(ask(0, "TORC.RING FORCE-REMOVE " + node_name(cluster_.machine(2).id)), "+OK\r\n");
+    ASSERT_TRUE(await([&] { return cluster_.is_quiet(); }));
+    EXPECT_EQ(ask(1, "APPEND {t}stays er"), ":5\r\n");
+}
+
+TEST_P(SlowReturn, AnAbortedJoinerBringsItsKeysAndNoDeletedOnes) {
+    const unsigned joiner = cluster_.add_machine();
+    ASSERT_TRUE(cluster_.start(joiner));
+    cluster_.run_for(kS);
+    ASSERT_EQ(ask(joiner, "SET own v"), "+OK\r\n");
+    node(0).control->meet({SimNet::host_of(joiner), SimNet::kBusPort});
+    ASSERT_TRUE(run_until(10 * kS, [&] { return core(joiner).rounds->brings_keys(); }));
+    isolate(joiner);
+    cluster_.run_for(kS);
+    ASSERT_TRUE(await([&] { return ring(0).members.size() == 3; }));
+    lower_threshold();
+    ASSERT_EQ(ask(0, "DEL {t}gone"), ":1\r\n");
+    cluster_.run_for(20 * kS);
+    cluster_.net.heal();
+    await_whole_ring();
+    EXPECT_EQ(ask(0, "GET own"), bulk("v"));
+    EXPECT_EQ(ask(joiner, "EXISTS {t}gone"), ":0\r\n");
+    EXPECT_TRUE(await([&] { return core(0).rounds->fence() != 0; }));
+}
+
+TEST_P(SlowReturn, AnEmptyFounderWithSeedsServesNothingUntilItHasJoined) {
+    cluster_.machine(0).seeds = {SimNet::host_of(1) + ":" + std::to_string(SimNet::kBusPort)};
+    isolate(0);
+    restart_on(0, "/empty");
+    cluster_.run_for(5 * kS);
+    EXPECT_THAT(ask(0, "GET {t}stays"), testing::StartsWith("-CLUSTERDOWN"));
+    cluster_.net.heal();
+    await_whole_ring();
+    EXPECT_EQ(ask(0, "GET {t}stays"), bulk("old"));
+}
+
+INSTANTIATE_TEST_SUITE_P(OtherModes, SlowReturn, testing::Values(ClusterMode{false, true, 3}),
                          testing::PrintToStringParamName());
 
 class DrainedNode : public SuccessionFixture {};

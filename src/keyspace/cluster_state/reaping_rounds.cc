@@ -45,6 +45,8 @@ void ReapingRounds::adopt(const RingState& ring, bool is_empty) {
     if (is_automatic() && ring_.move && ring_.move->kind == RingMove::Kind::leave && is_member &&
         ring.member(ring_.move->subject) == nullptr)
         pauses_[ring_.move->subject] = {kHandoffPauseMs};
+    for (const RingMember& member : ring.members)
+        if (member.id != self_ && (!ring.move || ring.move->subject != member.id)) pauses_.erase(member.id);
     ring_ = ring;
     ++era_;
     others_.clear();
@@ -100,11 +102,11 @@ bool ReapingRounds::is_behind() const {
     return reached() < fence() && ring_.member(self_) != nullptr;
 }
 
-std::optional<bool> ReapingRounds::is_current(NodeId member) const {
+std::optional<ProgressMessage> ReapingRounds::report_of(NodeId member) const {
     const std::lock_guard guard(mutex_);
     const auto other = others_.find(member);
     if (other == others_.end()) return std::nullopt;
-    return other->second.reached >= fence();
+    return other->second;
 }
 
 void ReapingRounds::pass_fence() {
@@ -112,12 +114,17 @@ void ReapingRounds::pass_fence() {
     reached_ = opened_at_ = std::max(reached(), fence());
 }
 
+void ReapingRounds::set_refilling(bool is_refilling) {
+    const std::lock_guard guard(mutex_);
+    is_refilling_ = is_refilling;
+}
+
 // ---- going through rounds
 
 ProgressMessage ReapingRounds::progress() const {
     const std::lock_guard guard(mutex_);
     // The message covers two rounds: a member may miss one report, but no member gets further without it.
-    return {actor_, reached(), wanted_, is_willing(), held_[1] | held_[2]};
+    return {actor_, reached(), wanted_, is_willing(), held_[1] | held_[2], is_refilling()};
 }
 
 void ReapingRounds::hear(NodeId from, const ProgressMessage& progress) {

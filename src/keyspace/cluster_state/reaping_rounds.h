@@ -61,6 +61,8 @@ class ReapingRounds {
 
     /// Under `auto`, the longest pause for a drained node that hasn't reported the end of its handoff.
     static constexpr int64_t kHandoffPauseMs = 600'000;
+    /// Under `auto`, the longest pause for a node that brings keys and hasn't finished its join.
+    static constexpr int64_t kJoinPauseMs = 3'600'000;
 
     ReapingRounds(NodeId self, uint64_t actor) : self_(self), actor_(actor) {}
 
@@ -85,13 +87,16 @@ class ReapingRounds {
     void hear_fence(NodeId from, Round fence);
     /// This node is a member, and may hold values whose deletion the others have forgotten.
     bool is_behind() const;
-    /// Whether the round that this member has reported passes the fence; nothing without a report under this
-    /// ring.
-    std::optional<bool> is_current(NodeId member) const;
+    /// Returns that member's last report under this ring.
+    std::optional<ProgressMessage> report_of(NodeId member) const;
     /// Makes the other members accept this node's cells although it is behind. Deleted keys may come back.
     void pass_fence();
     /// True while this node is joining with cells that it had outside this cluster.
     bool brings_keys() const { return brings_keys_.load(); }
+    /// True from an empty restart without a log until all members are in sync. Such a node passes the fence,
+    /// but can't refill another.
+    bool is_refilling() const { return is_refilling_.load(); }
+    void set_refilling(bool is_refilling);
 
     // ---- going through rounds
     ProgressMessage progress() const;
@@ -102,7 +107,8 @@ class ReapingRounds {
     /// Below the fence it would have to keep the keys that were deleted meanwhile, and its drain would never
     /// end.
     void wait_for_leaver();
-    /// Under `auto`, keeps all members from purging early for `ms`, or until end_pause() for that node.
+    /// Under `auto`, keeps all members from purging early for `ms`, until end_pause() for that node, or until
+    /// that node, if it is another one, has joined.
     void pause_for(NodeId node, int64_t ms);
     void end_pause(NodeId node);
     /// Each thread calls this once, when the work that it had in flight at the round's beginning has ended.
@@ -140,7 +146,7 @@ class ReapingRounds {
     const NodeId self_;
     const uint64_t actor_;
     mutable std::mutex mutex_;  // also guards changes to the atomics
-    std::atomic<bool> in_use_{false}, is_automatic_{false}, brings_keys_{false};
+    std::atomic<bool> in_use_{false}, is_automatic_{false}, brings_keys_{false}, is_refilling_{false};
     std::atomic<Round> reached_{0}, fence_{0};
     bool is_open_ = false, takes_part_ = false;
     RingState ring_;

@@ -1,5 +1,7 @@
 #include "node/leaderless/cleanup/self_replacement.h"
 
+#include <algorithm>
+
 #include "base/exit_code.h"
 #include "base/io/log.h"
 #include "control/control_plane.h"
@@ -18,6 +20,23 @@ constexpr int64_t kStopOutdatedAfterMs = 15'000;
 /// The other outdated members get this long to hear that this node is outdated too.
 constexpr int64_t kKeepOutdatedAfterMs = 3'000;
 
+/// Returns the report of that member's present run; nothing if it is down or hasn't reported yet.
+std::optional<ProgressMessage> live_report(const ReapingRounds& rounds, const Peer* peer) {
+    if (peer == nullptr || peer->liveness != Liveness::alive) return std::nullopt;
+    const auto report = rounds.report_of(peer->id);
+    return report && report->actor == peer->actor ? report : std::nullopt;
+}
+
+bool are_all_members_in_sync(const ClusterCore& cluster) {
+    const auto topology = cluster.topology();
+    return std::ranges::all_of(topology->ring->state().members, [&](const RingMember& member) {
+        const ShardSet& owned = topology->ring->owned(member.id);
+        if (member.id == cluster.self) return (owned & ~cluster.settled_shards()).none();
+        const Peer* const peer = topology->peer(member.id);
+        return live_report(*cluster.rounds, peer) && (owned & peer->unsettled).none();
+    });
+}
+
 }  // namespace
 
 SelfReplacement::SelfReplacement(NodeCore& node)
@@ -28,12 +47,14 @@ SelfReplacement::SelfReplacement(NodeCore& node)
 void SelfReplacement::step(bool is_outdated) {
     if (node_.is_stopping.load()) return;
     track_own_keys();
+    ReapingRounds& rounds = *node_.cluster->rounds;
+    if (rounds.is_refilling() && are_all_members_in_sync(*node_.cluster)) rounds.set_refilling(false);
     if (node_.control->is_displaced()) return restart("belongs to a node that was replaced");
     if (!is_outdated) return chosen_at_ms_.reset();
     const int64_t now_ms = node_.environment.clock.monotonic_ns() / 1'000'000;
     if (!chosen_at_ms_) {
         log_warning(
-            "The data in {} is an older copy or has lost records. This node waits for all other members",
+            "The data in {} is an older copy or has lost records. This node waits for the other members",
             directory_);
         remedy_ = Remedy::wait;
         chosen_at_ms_ = now_ms;
@@ -61,7 +82,8 @@ void SelfReplacement::track_own_keys() {
     if (node_.cluster->rounds->brings_keys()) {
         if (!has_own_keys_)
             has_own_keys_ = replace_file(disk, path_in(directory_, kOwnKeysMarkName), "").has_value();
-    } else if (has_own_keys_ && node_.cluster->topology()->ring->owned(node_.cluster->self).any()) {
+    } else if (has_own_keys_ && (node_.cluster->is_empty() ||
+                                 node_.cluster->topology()->ring->owned(node_.cluster->self).any())) {
         has_own_keys_ = !disk.remove(path_in(directory_, kOwnKeysMarkName));
     }
 }
@@ -73,25 +95,35 @@ SelfReplacement::Remedy SelfReplacement::choose_remedy() const {
     const NodeId joiner = ring.move && ring.move->kind != RingMove::Kind::leave ? ring.move->subject : 0;
     if (has_own_keys_) return Remedy::stop;
     if (joiner == cluster.self) return Remedy::refill;
-    size_t current = 0, outdated = 1;
-    for (const Peer& peer : topology->peers) {
-        const std::optional<bool> is_current = cluster.rounds->is_current(peer.id);
-        if (peer.liveness != Liveness::alive || !is_current) continue;
-        if (*is_current)
+    size_t voters = 1, current = 0;
+    bool is_anyone_missing = false;
+    ShardSet at_risk;  // this node may have the last copy of an acknowledged write
+    ShardSet intact;   // another replica has kept its data
+    for (const RingMember& member : ring.members) {
+        if (member.id == cluster.self || member.id == joiner) continue;
+        const auto report = live_report(*cluster.rounds, topology->peer(member.id));
+        ++voters;
+        is_anyone_missing |= !report;
+        if (report && report->reached >= cluster.rounds->fence()) {
             ++current;
-        else if (peer.id != joiner)
-            ++outdated;
+            if (!report->is_refilling) intact |= topology->ring->owned(member.id);
+        } else {
+            at_risk |= topology->ring->owned(member.id);
+        }
     }
+    at_risk |= ~intact;
+    const bool has_majority = 2 * current > voters;
+    if (has_majority && (at_risk & topology->ring->owned(cluster.self)).none() &&
+        can_replace_members(*topology->ring, cluster.placement))
+        return Remedy::refill;
+    if (!is_anyone_missing) return Remedy::keep_data;
     // A stop lets a working cluster use fallback replicas. A cluster that is still starting needs this node.
-    if (current + outdated < ring.members.size())
-        return 2 * current > ring.members.size() ? Remedy::stop : Remedy::wait;
-    return outdated == 1 && can_replace_members(*topology->ring, cluster.placement) ? Remedy::refill
-                                                                                    : Remedy::keep_data;
+    return has_majority ? Remedy::stop : Remedy::wait;
 }
 
 void SelfReplacement::keep_data() {
     log_warning(
-        "This node keeps its old data, because other members have old data too or are too few to refill it. "
+        "This node keeps its old data, because the other members can't refill it. "
         "Keys that were deleted since may come back");
     node_.cluster->rounds->pass_fence();
     (void)node_.environment.disk.remove(path_in(directory_, kLossMarkName));
