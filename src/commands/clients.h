@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <string_view>
 
+#include "commands/args.h"
 #include "commands/client_state.h"
 
 namespace torc {
@@ -34,6 +36,11 @@ class Clients {
     virtual void unpause() = 0;
     /// The keys whose writers wait for MIGRATE (commands/keys/migrating_keys.h). Null if the node has no such table.
     virtual MigratingKeys* migrating_keys() { return nullptr; }
+
+    /// Runs a command of this connection on the other live nodes too, unless another node has sent it. Returns
+    /// true if the connection gets the encoded `reply` once they have answered; an empty one asks for no wait.
+    /// Only on the connection's thread.
+    virtual bool run_on_peers(const ClientState&, Args /*words*/, std::string_view /*reply*/) { return false; }
 
     /// Is everything that this connection has written on the disk (synced)? For WAITAOF.
     virtual bool writes_synced(const ClientState& client) const = 0;

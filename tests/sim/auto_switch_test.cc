@@ -67,7 +67,7 @@ TEST_F(AutoSwitch, NoKeylessCommandLeavesAScriptHalfDone) {
 
 TEST_F(AutoSwitch, AScriptSwitchesBeforeItIsTooLargeToUndo) {
     const std::string declared = keys_of({1}, 1).front(), undeclared = keys_of({2}, 1).front();
-    ASSERT_EQ(call(1, "CONFIG SET max-reply-size 64mb", 10 * kMs), "+OK\r\n");
+    ASSERT_EQ(call(1, "CONFIG SET max-reply-size 64mb", 100 * kMs), "+OK\r\n");
     EXPECT_EQ(call(1,
                    "EVAL \"redis.call('incr', KEYS[1]) local text = string.rep('x', 2^20) "
                    "for i = 1, 65 do redis.pcall('publish', 'news', text) end "

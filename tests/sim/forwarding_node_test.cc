@@ -76,6 +76,16 @@ class ForwardingNode : public ClusterModesFixture {
         ask(a_, "CLIENT PAUSE 3000 WRITE");
         EXPECT_EQ(ask(b_, "INCR {t}paused"), ":1\r\n");
     }
+
+    void expect_limits_to_reach_the_coordinator() {
+        EXPECT_EQ(ask(connect(b_), {"CONFIG SET zset-max-ziplist-entries 0 timeout 77", "ZADD {t}z 1 m",
+                                    "OBJECT ENCODING {t}z"}),
+                  "+OK\r\n:1\r\n" + bulk("skiplist"));
+        EXPECT_THAT(ask(a_, "CONFIG GET timeout"), testing::EndsWith(bulk("0")));
+        EXPECT_THAT(ask(connect(b_), {"MULTI", "CONFIG SET hll-sparse-max-bytes 9", "EXEC"}),
+                    testing::EndsWith("*1\r\n+OK\r\n"));
+        EXPECT_THAT(ask(c_, "CONFIG GET hll-sparse-max-bytes"), testing::EndsWith(bulk("9")));
+    }
 };
 
 TEST_P(ForwardingNode, AnswersForItsOwnClients) {
@@ -84,6 +94,7 @@ TEST_P(ForwardingNode, AnswersForItsOwnClients) {
     expect_denials_in_the_own_log();
     expect_node_commands_to_stay();
     expect_to_wait_for_a_paused_coordinator();
+    expect_limits_to_reach_the_coordinator();
     EXPECT_THAT(ask(b_, "SCRIPT KILL"), testing::StartsWith("-NOTBUSY"));
 }
 

@@ -63,6 +63,7 @@ struct Directive {
     bool is_secret = false;          // its value stays out of SLOWLOG, MONITOR, the log and world-readable files
     bool is_reread = false;          // names a file: setting the same again asks for its new content
     bool is_clipped = false;         // a number out of bounds becomes the nearest in bounds
+    bool is_shared = false;          // it acts where a command runs, so CONFIG SET passes it on to all nodes
     LiveField live_field;
 
     // For the table's rows: integer("hz", "10", 1, 500).clip().live(&LiveSettings::hz)
@@ -88,6 +89,9 @@ struct Directive {
     }
     constexpr Directive reread() const {
         return with([](Directive& d) { d.is_reread = true; });
+    }
+    constexpr Directive share() const {
+        return with([](Directive& d) { d.is_shared = true; });
     }
     constexpr Directive clip() const {
         return with([](Directive& d) { d.is_clipped = true; });

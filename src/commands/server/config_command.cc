@@ -4,10 +4,12 @@
 #include <vector>
 
 #include "base/config/config.h"
+#include "base/config/directive.h"
 #include "base/io/log.h"
 #include "commands/acl/user_table.h"
 #include "commands/backup_access.h"
 #include "commands/call.h"
+#include "commands/clients.h"
 #include "commands/cluster/port_view.h"
 #include "commands/cluster_view.h"
 #include "commands/diagnostics.h"
@@ -78,6 +80,19 @@ bool prepare_set(NodeView& node, ClientState&, std::span<const std::string> word
     return true;
 }
 
+/// Sets the call's shared directives on the other nodes. Returns true if the reply follows their answers.
+bool set_on_peers(Call& call, bool may_wait) {
+    if (call.node.cluster() == nullptr) return false;
+    std::vector<std::string_view> words = {"config", "set"};
+    for (size_t i = 2; i < call.args.size(); i += 2) {
+        const Directive* const directive = find_directive(call.args[i]);
+        if (directive == nullptr || !directive->is_shared) continue;
+        words.push_back(call.args[i]);
+        words.push_back(call.args[i + 1]);
+    }
+    return words.size() > 2 && call.node.clients().run_on_peers(call.client, words, may_wait ? "+OK\r\n" : "");
+}
+
 void set(Call& call) {
     if (call.args.size() % 2 != 0) return call.reply.error(errors::kSyntax);
     std::vector<std::pair<std::string, std::string>> pairs;
@@ -86,7 +101,9 @@ void set(Call& call) {
     const auto done = call.node.config().set(pairs, call.client.local);
     if (!done) return call.reply.error(done.error().message);
     // A node that is loading takes its base before it serves keys.
-    if (has_retained || !retains_log(call) || call.node.facts().persistence.loading) return call.reply.ok();
+    const bool needs_base = !has_retained && retains_log(call) && !call.node.facts().persistence.loading;
+    if (set_on_peers(call, !needs_base && !call.client.in_multi)) return;
+    if (!needs_base) return call.reply.ok();
     if (!call.client.in_multi) return await_first_base(call);
     if (call.node.facts().persistence.retained_since_s == 0)
         return reply_no_base(call, {ErrorKind::io, "its first base is missing"});

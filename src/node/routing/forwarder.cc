@@ -226,7 +226,7 @@ bool Forwarder::run_on_peers(ClientCore& client, Args words, std::string_view re
     for (const Peer& peer : peers_.plans.topology().peers)
         if (peer.liveness == Liveness::alive) alive.push_back(peer.id);
     if (alive.empty()) return false;
-    const ReplyTicket ticket = reserve_reply(client, reply);
+    const ReplyTicket ticket = reply.empty() ? ReplyTicket() : reserve_reply(client, reply);
     const auto missing = std::make_shared<size_t>(alive.size());
     for (const NodeId peer : alive) {
         ForwardedRequest request;
@@ -236,11 +236,11 @@ bool Forwarder::run_on_peers(ClientCore& client, Args words, std::string_view re
         request.session = client.state->id;
         request.origin = client.replies;
         request.done = [ticket, missing](std::string_view) {
-            if (--*missing == 0) ticket.complete();
+            if (--*missing == 0 && ticket.client() != nullptr) ticket.complete();
         };
         send(std::move(request));
     }
-    return true;
+    return !reply.empty();
 }
 
 void Forwarder::end_watch(ClientCore& client) {

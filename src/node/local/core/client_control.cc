@@ -34,6 +34,12 @@ void ClientControl::unpause() {
     pause_.unpause();
 }
 
+bool ClientControl::run_on_peers(const ClientState& state, Args words, std::string_view reply) {
+    ClientCore& client = registry_.core_of(state);
+    return client.worker.coordinator != nullptr && client.feeder == nullptr &&
+           client.worker.coordinator->run_on_peers(client, words, std::string(reply));
+}
+
 int64_t ClientControl::writes_replicated(const ClientState& client) const {
     if (cluster_ == nullptr) return followers_.count_at(registry_.core_of(client).change_end);
     const auto& writes = registry_.core_of(client).cluster.writes;

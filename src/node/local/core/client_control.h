@@ -43,6 +43,7 @@ class ClientControl final : public Clients {
     void pause(ClientState& asker, Clients::Pause what, int64_t until_ms) override;
     void unpause() override;
     MigratingKeys* migrating_keys() override { return &migrating_; }
+    bool run_on_peers(const ClientState& state, Args words, std::string_view reply) override;
     bool writes_synced(const ClientState& client) const override;
     int64_t writes_replicated(const ClientState& client) const override;
     int64_t replicas_synced(const ClientState& client) const override;

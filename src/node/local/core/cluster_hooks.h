@@ -77,8 +77,8 @@ class ClusterHooks {
     virtual void send_trace(const TraceRoute& route, std::string_view bytes) = 0;
     /// The lowest sequence number of the stream ids that this node makes in the shard (StreamId::next_of).
     virtual uint64_t least_sequence(ShardId shard) = 0;
-    /// Sends SCRIPT LOAD or FLUSH to all live peers, and gives the client the encoded `reply` when they have
-    /// answered or timed out. Returns false, without a reply, if there is no live peer.
+    /// Sends a command to all live peers, and gives the client the encoded `reply` when they have answered or
+    /// timed out. Returns false, without a reply, if there is no live peer or `reply` is empty.
     virtual bool run_on_peers(ClientCore& client, Args words, std::string reply) = 0;
 
     /// Sends a command's keyspace events to the nodes that have asked for them.
