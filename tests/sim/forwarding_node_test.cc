@@ -86,6 +86,18 @@ class ForwardingNode : public ClusterModesFixture {
                     testing::EndsWith("*1\r\n+OK\r\n"));
         EXPECT_THAT(ask(c_, "CONFIG GET hll-sparse-max-bytes"), testing::EndsWith(bulk("9")));
     }
+
+    void expect_evalsha_to_stay_evalsha() {
+        const std::string sha = ask(b_, "SCRIPT LOAD \"return 7\"").substr(5, 40);
+        const std::string evalsha = "EVALSHA " + sha + " 1 {t}a";
+        const Connection client = connect(b_), monitor = connect(b_);
+        ask(monitor, {"CONFIG RESETSTAT", "ACL SETUSER app on nopass ~* +@all -eval", "MONITOR"});
+        EXPECT_EQ(ask(client, {"AUTH app any", evalsha, "MULTI", evalsha, "EXEC"}),
+                  "+OK\r\n:7\r\n+OK\r\n+QUEUED\r\n*1\r\n:7\r\n");
+        EXPECT_THAT(*monitor.received, has("MULTI.*evalsha\" \"" + sha));
+        EXPECT_THAT(ask(b_, "INFO commandstats"), has("cmdstat_evalsha:calls=2,"));
+        EXPECT_THAT(ask(client, {"evAL \"return 7\" 1 {t}a"}), testing::StartsWith("-NOPERM"));
+    }
 };
 
 TEST_P(ForwardingNode, AnswersForItsOwnClients) {
@@ -95,6 +107,7 @@ TEST_P(ForwardingNode, AnswersForItsOwnClients) {
     expect_node_commands_to_stay();
     expect_to_wait_for_a_paused_coordinator();
     expect_limits_to_reach_the_coordinator();
+    expect_evalsha_to_stay_evalsha();
     EXPECT_THAT(ask(b_, "SCRIPT KILL"), testing::StartsWith("-NOTBUSY"));
 }
 

@@ -56,7 +56,7 @@ TEST_F(ClusterScripts, OneGoesWhereItsKeysAreDecidedAboutWithItsText) {
     Connection& client = connect();
     const std::string name = serve({"script", "load", set_}).substr(5, 40);
     EXPECT_EQ(client("EVALSHA " + name + " 1 " + there_ + " v"), "");
-    EXPECT_THAT(forwarded(), ElementsAre("eval", set_, "1", there_, "v"));
+    EXPECT_THAT(forwarded(), ElementsAre("evAL", set_, "1", there_, "v"));
 }
 
 TEST_F(ClusterScripts, ForwardingAScriptKeepsItFromEviction) {

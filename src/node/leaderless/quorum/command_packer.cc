@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "commands/acl/access_rules.h"
+#include "commands/script/expanded_evalsha.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/scripting/script_runner.h"
 #include "node/peers/metadata_sync.h"
@@ -24,7 +25,7 @@ void CommandPacker::pack_script(PackedCommands& to, const ClientState& client, c
     else
         metadata_.send_changed_functions();
     if (source) {
-        words[0] = (spec.flags & kReadonly) != 0 ? "eval_ro" : "eval";
+        words[0] = expanded_evalsha_name(spec);
         words[1] = *source;
     }
     if (is_restricted && !client.in_multi) words.insert(words.begin(), {kRunAs, client.user});

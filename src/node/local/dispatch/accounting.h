@@ -14,6 +14,7 @@
 #include "commands/args.h"
 #include "commands/command.h"
 #include "commands/command_table.h"
+#include "commands/script/expanded_evalsha.h"
 #include "commands/script/script_scope.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
@@ -73,6 +74,10 @@ inline void note_latency_spike(WorkerCore& worker, const CommandSpec& spec, int6
 /// Adds a command of a transaction or script to the trace. `failed_reply` is empty unless it has an error.
 [[gnu::noinline]] inline void trace_inner_command(RoutedTrace& trace, const CommandSpec& spec, Args args,
                                                   uint64_t ns, std::string_view failed_reply) {
+    if (is_expanded_evalsha(spec, args)) {
+        const OriginalEvalsha original(spec, args);
+        return trace_inner_command(trace, original.spec, original.words, ns, failed_reply);
+    }
     trace.contents.count_call(spec, ns);
     if (failed_reply.starts_with('-'))
         trace.contents.count_failure(spec, failed_reply.substr(1, failed_reply.find('\r') - 1));
@@ -159,6 +164,10 @@ inline void show_inner_command(WorkerCore& worker, const ClientCore& client, con
                                Args args, std::string_view source) {
     if (client.trace == nullptr) return show_to_monitors(worker, client, spec, args, source);
     if ((client.trace->route.flags & kTraceForMonitor) == 0 || !is_monitored(spec)) return;
+    if (is_expanded_evalsha(spec, args)) {
+        const OriginalEvalsha original(spec, args);
+        return show_inner_command(worker, client, original.spec, original.words, source);
+    }
     client.trace->contents.add(source.empty() ? TraceRecord::Kind::queued : TraceRecord::Kind::scripted,
                                client.state->db, 0, ShownWords(spec, args));
 }

@@ -10,6 +10,7 @@
 #include "commands/connection/client_info.h"
 #include "commands/functions.h"
 #include "commands/node_view.h"
+#include "commands/script/expanded_evalsha.h"
 #include "commands/script/shebang.h"
 #include "commands/scripts.h"
 #include "commands/transactions.h"
@@ -36,9 +37,15 @@ bool authenticated(const GateInput& in, std::string& why) {
     return false;
 }
 
+[[gnu::noinline]] bool is_permitted_as_evalsha(const GateInput& in) {
+    if (!in.client.origin_user || !is_expanded_evalsha(in.spec, in.args)) return false;
+    const OriginalEvalsha original(in.spec, in.args);
+    return !in.node.users.check(in.client, original.spec, original.words);
+}
+
 bool permitted(const GateInput& in, std::string& why) {
     const Denial denial = in.node.users.check(in.client, in.spec, in.args);
-    if (!denial) return true;
+    if (!denial || is_permitted_as_evalsha(in)) return true;
     note_denial(in.node, in.client, denial, in.client.in_multi ? "multi" : "toplevel");
     why = "NOPERM " + denial_text(denial, in.client.user);
     return false;
