@@ -44,6 +44,7 @@ struct TraceRecord {
         slow = 5,      // these words, shortened as in the slow log, took `ns`
         denial = 6,    // the ACL refused the word to a script. `number` is the Denial::Reason
         read = 7,      // a script read this undeclared key, of `number` bytes, while some client caches
+        refusal = 8,   // the forwarded command itself was refused before it ran. The word is the error code
     };
     Kind kind = Kind::calls;
     uint64_t number = 0, ns = 0;

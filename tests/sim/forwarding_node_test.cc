@@ -98,6 +98,15 @@ class ForwardingNode : public ClusterModesFixture {
         EXPECT_THAT(ask(b_, "INFO commandstats"), has("cmdstat_evalsha:calls=2,"));
         EXPECT_THAT(ask(client, {"evAL \"return 7\" 1 {t}a"}), testing::StartsWith("-NOPERM"));
     }
+
+    void expect_remote_refusals_to_count_as_rejected() {
+        auto& limit = cluster_.machine(a_).process->node().config().live.max_entry_bytes;
+        const int64_t usual = limit.exchange(8);
+        EXPECT_THAT(ask(b_, "APPEND {t}s 123456789"), has("^-ERR entry is larger"));
+        limit.store(usual);
+        EXPECT_THAT(ask(b_, "INFO commandstats"),
+                    has("cmdstat_append:calls=0,[^\r]*rejected_calls=1,failed_calls=0"));
+    }
 };
 
 TEST_P(ForwardingNode, AnswersForItsOwnClients) {
@@ -108,6 +117,7 @@ TEST_P(ForwardingNode, AnswersForItsOwnClients) {
     expect_to_wait_for_a_paused_coordinator();
     expect_limits_to_reach_the_coordinator();
     expect_evalsha_to_stay_evalsha();
+    expect_remote_refusals_to_count_as_rejected();
     EXPECT_THAT(ask(b_, "SCRIPT KILL"), testing::StartsWith("-NOTBUSY"));
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "commands/command.h"
 #include "stats/command_trace.h"
@@ -20,11 +21,14 @@ struct ForwardedCommand {
 
     const CommandSpec& spec;
     ShortenedWords words;
-    uint64_t ns = 0;  // the sum over its parts and attempts
+    uint64_t ns = 0;      // the sum over its parts and attempts
+    std::string refusal;  // the error code with which a node has refused a part or an attempt
 };
 
-/// Counts the command's time and error. Defined in dispatch/forward_accounting.cc.
+/// Counts the command, its time and its error. Defined in dispatch/forward_accounting.cc.
 void account_reply(ClientCore& client, const ForwardedCommand& command, std::string_view reply);
+/// Counts a command whose client has left before the reply.
+void account_abandoned(ClientCore& client, const ForwardedCommand& command);
 
 /// Where a command's trace goes. Without a link and a queue it is dropped, so that no node counts the run.
 struct TraceRoute {

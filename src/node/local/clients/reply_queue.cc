@@ -75,6 +75,12 @@ bool ReplyQueue::attach(uint64_t number, std::unique_ptr<ForwardedCommand> comma
     return true;
 }
 
+void ReplyQueue::detach() {
+    for (Slot& slot : ring_)
+        if (slot.command != nullptr) account_abandoned(*client_, *std::exchange(slot.command, nullptr));
+    client_ = nullptr;
+}
+
 ForwardedCommand* ReplyQueue::attached(uint64_t number) {
     const Slot* const slot = at(number);
     return slot == nullptr ? nullptr : slot->command.get();

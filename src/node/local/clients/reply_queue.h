@@ -47,7 +47,7 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     /// Returns null unless that reply is still to come, and has a command.
     ForwardedCommand* attached(uint64_t number);
     /// The connection dies.
-    void detach() { client_ = nullptr; }
+    void detach();
     ClientCore* client() const { return client_; }
 
   private:

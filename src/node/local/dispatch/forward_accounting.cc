@@ -20,6 +20,11 @@ const CommandSpec* find_by_full_name(std::string_view name) {
     return CommandTable::find_subcommand(*spec, name.substr(bar + 1));
 }
 
+/// A command that may block is counted at once, as it is where it runs. Any other may still be rejected.
+bool is_counted_early(const CommandSpec& spec) {
+    return (spec.flags & kBlocking) != 0 || spec.spread == Spread::wait;
+}
+
 void count_calls(WorkerCore& worker, const TraceRecord& record) {
     const CommandSpec* const spec = find_by_full_name(record.words.front());
     if (spec == nullptr || record.number == 0) return;
@@ -33,7 +38,7 @@ void count_failures(WorkerCore& worker, const TraceRecord& record) {
     if (!record.words.back().empty()) worker.node.error_stats.count(record.words.back(), record.number);
 }
 
-void enter(WorkerCore& worker, ClientState& client, const TraceRecord& record) {
+void enter(WorkerCore& worker, ClientState& client, ForwardedCommand& command, const TraceRecord& record) {
     using Kind = TraceRecord::Kind;
     NodeCore& node = worker.node;
     switch (record.kind) {
@@ -54,6 +59,9 @@ void enter(WorkerCore& worker, ClientState& client, const TraceRecord& record) {
             return note_denial(
                 node, client, {static_cast<Denial::Reason>(record.number), std::string(record.words.front())},
                 "lua");
+        case Kind::refusal:
+            command.refusal = record.words.front();
+            return;
         case Kind::read:
             return;
     }
@@ -89,10 +97,10 @@ TraceRoute trace_route_of(const ClientCore& client) {
 
 void account_routed(ClientCore& client, const CommandSpec& spec, Args args) {
     WorkerCore& worker = client.worker;
-    worker.stats.called(spec, 0, false);
     count_processed(worker, client);
     const bool is_pending = client.replies->attach(
         client.cluster.routed_reply, std::make_unique<ForwardedCommand>(spec, ShownWords(spec, args)));
+    if (!is_pending || forward_accounting_cc::is_counted_early(spec)) worker.stats.called(spec, 0, false);
     if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
     if (!is_pending || (spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, client, spec, args);
     client.cluster.awaits_trace = is_pending && (spec.flags & kRunsCommands) != 0;
@@ -106,16 +114,29 @@ void account_trace(ClientCore& client, uint64_t number, std::string_view bytes) 
     KeyspaceCounters::add(client.worker.counters.hits, trace->totals.hits);
     KeyspaceCounters::add(client.worker.counters.misses, trace->totals.misses);
     for (const TraceRecord& record : trace->records)
-        forward_accounting_cc::enter(client.worker, *client.state, record);
+        forward_accounting_cc::enter(client.worker, *client.state, *command, record);
     if (const TrackingChoice& tracking = client.state->tracking; tracking.on && !tracking.broadcasts)
         forward_accounting_cc::invalidate_undeclared_reads(client, *trace,
                                                            bytes.size() < CommandTrace::kMaxRecordBytes);
 }
 
+void account_abandoned(ClientCore& client, const ForwardedCommand& command) {
+    if (!forward_accounting_cc::is_counted_early(command.spec))
+        client.worker.stats.called(command.spec, command.ns, false);
+}
+
 void account_reply(ClientCore& client, const ForwardedCommand& command, std::string_view reply) {
     WorkerCore& worker = client.worker;
     const CommandSpec& spec = command.spec;
-    worker.stats.took(spec, command.ns, worker.live.latency_tracking.load(std::memory_order_relaxed));
+    if (!command.refusal.empty() && reply.starts_with('-') && reply.substr(1).starts_with(command.refusal)) {
+        worker.stats.rejected(spec);
+        return worker.node.error_stats.count(reply.substr(1, reply.find('\r') - 1));
+    }
+    const bool tracks_latency = worker.live.latency_tracking.load(std::memory_order_relaxed);
+    if (forward_accounting_cc::is_counted_early(spec))
+        worker.stats.took(spec, command.ns, tracks_latency);
+    else
+        worker.stats.called(spec, command.ns, tracks_latency);
     if (reply.starts_with('-')) count_failure(worker, spec, reply);
     const auto us = static_cast<int64_t>(command.ns / 1000);
     if (is_for_slow_log(worker, us) && (spec.flags & kSkipSlowlog) == 0)

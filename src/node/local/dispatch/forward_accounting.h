@@ -1,5 +1,5 @@
-// Accounts for a command on its client's node, wherever it runs. That node counts the call and shows it to
-// monitors when it forwards the command, and counts its error when the reply leaves. So a command counts
+// Accounts for a command on its client's node, wherever it runs. That node shows it to monitors when it
+// forwards the command, and counts the call or its rejection when the reply leaves. So a command counts
 // once, even if it is split, rewritten or sent again. Its time, its key lookups and the commands inside it
 // come from traces (stats/command_trace.h).
 //

@@ -60,7 +60,10 @@ void refuse_command(WorkerCore& worker, ClientCore& client, const Prepared& comm
         client.state->multi_failed = true;
     }
     client.reply.error(text);
-    if (client.trace != nullptr) return;  // the client's node counts the error
+    if (client.trace != nullptr) {  // the client's node counts the error
+        const std::string_view code[] = {text.substr(0, text.find(' '))};
+        return client.trace->contents.add(TraceRecord::Kind::refusal, 0, 0, code);
+    }
     worker.node.error_stats.count(text);
     if (command.spec != nullptr && (command.spec->flags & kInternal) == 0)
         worker.stats.rejected(*command.spec);
