@@ -285,6 +285,10 @@ void append_message(std::string& frame, const SessionEnd& message) {
     append_fields(frame, BusKind::session_end, {}, message.session);
 }
 
+void append_message(std::string& frame, const UnblockMessage& message) {
+    append_fields(frame, BusKind::unblock, {}, message.client, static_cast<uint8_t>(message.with_error));
+}
+
 void append_message(std::string& frame, const ReapMessage& message) {
     const MessageScope scope(frame, BusKind::reap);
     append_le<uint64_t>(frame, message.op);
@@ -308,7 +312,7 @@ std::optional<BusFrameReader::Message> BusFrameReader::next() {
     const bool whole = rest_.size() >= kMessageHead;
     const uint64_t length = whole ? load_le<uint32_t>(rest_.data() + 1) : 0;
     if (!whole || length > rest_.size() - kMessageHead || kind < 1 ||
-        kind > static_cast<uint8_t>(BusKind::written)) {
+        kind > static_cast<uint8_t>(BusKind::unblock)) {
         valid_ = false;
         return std::nullopt;
     }
@@ -448,6 +452,11 @@ std::optional<ExchangeMessage> decode_exchange_reply(std::string_view body) {
 std::optional<SessionEnd> decode_session_end(std::string_view body) {
     WireReader reader(body);
     return reader.finish(SessionEnd{reader.u64()});
+}
+
+std::optional<UnblockMessage> decode_unblock(std::string_view body) {
+    WireReader reader(body);
+    return reader.finish(UnblockMessage{reader.u64(), reader.flag()});
 }
 
 std::optional<SyncMessage> decode_sync(std::string_view body) {

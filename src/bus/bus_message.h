@@ -56,6 +56,7 @@ enum class BusKind : uint8_t {
     subscribers = 29,  // node/peers/subscriber_sync.h  -> confirm
     confirm = 30,
     written = 31,  // as `changed`, by a client of the receiver
+    unblock = 32,  // ends a forwarded WAIT or WAITAOF
 };
 
 /// How an operation ended at the peer.
@@ -184,6 +185,11 @@ struct ExchangeMessage {  // and its reply
 };
 struct SessionEnd {
     uint64_t session = 0;
+};
+struct UnblockMessage {
+    uint64_t client = 0;  // its id on the sender
+    bool with_error = false;
+    static constexpr uint16_t kSince = 10;
 };
 /// Version 2. Answered once everything that the receiver had logged when this came is synced.
 struct SyncMessage {
@@ -355,6 +361,7 @@ void append_message(std::string& frame, const ForwardMessage&);
 void append_message(std::string& frame, const ForwardReply&);
 void append_message(std::string& frame, const ExchangeMessage&, bool reply);
 void append_message(std::string& frame, const SessionEnd&);
+void append_message(std::string& frame, const UnblockMessage&);
 void append_message(std::string& frame, const ReapMessage&);
 void append_message(std::string& frame, const SyncMessage&);
 void append_message(std::string& frame, const QuestionMessage&);
@@ -405,6 +412,7 @@ std::optional<ForwardReply> decode_forward_reply(std::string_view body);
 std::optional<ExchangeMessage> decode_exchange(std::string_view body);
 std::optional<ExchangeMessage> decode_exchange_reply(std::string_view body);
 std::optional<SessionEnd> decode_session_end(std::string_view body);
+std::optional<UnblockMessage> decode_unblock(std::string_view body);
 std::optional<ReapMessage> decode_reap(std::string_view body);
 std::optional<SyncMessage> decode_sync(std::string_view body);
 std::optional<QuestionMessage> decode_question(std::string_view body);

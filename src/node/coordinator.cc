@@ -289,6 +289,9 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
         case BusKind::subscribers:
         case BusKind::confirm:
             return peers_.subscribers.on_message(link, arrived.message);
+        case BusKind::unblock:
+            return if_decoded(decode_unblock(body),
+                              [&](auto& unblock) { peers_.runner.end_replica_wait(link.number, unblock); });
         case BusKind::events:
             return if_decoded(decode_events(body),
                               [&](auto& wanted) { peers_.events.on_subscription(link.peer, wanted); });

@@ -107,6 +107,18 @@ class ForwardingNode : public ClusterModesFixture {
         EXPECT_THAT(ask(b_, "INFO commandstats"),
                     has("cmdstat_append:calls=0,[^\r]*rejected_calls=1,failed_calls=0"));
     }
+
+    void expect_a_wait_to_be_unblocked(unsigned machine) {
+        const Connection client = connect(machine);
+        const std::string id = std::to_string(std::stoull(ask(client, {"CLIENT ID"}).substr(1)));
+        EXPECT_EQ(ask(client, {"SET {t}w 1", "WAIT 3 0", "WAIT 3 0"}), "+OK\r\n");
+        EXPECT_THAT(ask(machine, "INFO clients"), has("blocked_clients:1\r"));
+        EXPECT_EQ(ask(machine, "CLIENT UNBLOCK " + id), ":1\r\n");
+        EXPECT_EQ(read(client), ":2\r\n");
+        EXPECT_EQ(ask(machine, "CLIENT UNBLOCK " + id + " ERROR"), ":1\r\n");
+        EXPECT_THAT(read(client), testing::StartsWith("-UNBLOCKED"));
+        EXPECT_EQ(ask(machine, "CLIENT UNBLOCK " + id), ":0\r\n");
+    }
 };
 
 TEST_P(ForwardingNode, AnswersForItsOwnClients) {
@@ -118,6 +130,7 @@ TEST_P(ForwardingNode, AnswersForItsOwnClients) {
     expect_limits_to_reach_the_coordinator();
     expect_evalsha_to_stay_evalsha();
     expect_remote_refusals_to_count_as_rejected();
+    for (const unsigned machine : {a_, b_}) expect_a_wait_to_be_unblocked(machine);
     EXPECT_THAT(ask(b_, "SCRIPT KILL"), testing::StartsWith("-NOTBUSY"));
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "keyspace/cells/cell_keyspace.h"
 #include "node/local/core/disk_health.h"
@@ -22,6 +23,8 @@ class LocalReplica {
     WorkerHost& host() const { return worker_.host; }
     unsigned thread() const { return worker_.index; }
     unsigned threads() const { return worker_.count; }
+    /// Its connections, including the executors.
+    const std::vector<ClientCore*>& clients() const { return worker_.clients; }
     /// The cluster's wall-clock time at the start of this loop iteration.
     int64_t wall_ms() const { return worker_.now_ms; }
     /// Later than that only while the node can't rule out that its machine was paused.

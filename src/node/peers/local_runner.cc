@@ -163,6 +163,25 @@ void LocalRunner::end_waits_later(uint64_t session) {
     host_.post([this, session] { end_waits(session); });
 }
 
+void LocalRunner::pass_unblock(const ClientState& client, NodeId node) {
+    const int unblock = client.unblock.load();
+    if (unblock == 0) return;
+    const UnblockMessage message{client.id, unblock != 1};
+    if (node == cluster_.self)
+        end_replica_wait(0, message);
+    else if (links_.version_of(node) >= UnblockMessage::kSince)
+        (void)links_.send(node, message);
+}
+
+void LocalRunner::end_replica_wait(LinkNumber link, const UnblockMessage& message) {
+    for (ClientCore* const executor : local_.clients()) {
+        const CommandSender& sender = executor->cluster.request.sender;
+        if (sender.link == link && sender.client == message.client && executor->pause == Pause::block &&
+            executor->key_wait == nullptr)
+            return executor->finish_block(true, message.with_error);
+    }
+}
+
 /// The client of a waiting command may have left, or been unblocked by CLIENT UNBLOCK.
 void LocalRunner::check_waiting_clients() {
     for (Lane& lane : lanes_) {

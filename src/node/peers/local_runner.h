@@ -76,6 +76,11 @@ class LocalRunner {
     void end_waits(uint64_t session);
     /// Does so in a later iteration, for callers that one of those commands may have called.
     void end_waits_later(uint64_t session);
+    /// If CLIENT UNBLOCK has named the client, ends its WAIT or WAITAOF on `node`, which may be this one.
+    /// Call it at each tick, because the command may not have begun there yet.
+    void pass_unblock(const ClientState& client, NodeId node);
+    /// Ends such a command that came by `link`, or from this node if that is 0.
+    void end_replica_wait(LinkNumber link, const UnblockMessage& message);
 
     /// Makes the node's own commands keep `mark` until they are answered. Clients' commands hold no cells
     /// while they wait, and may wait for ever.

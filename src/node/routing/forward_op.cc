@@ -231,6 +231,7 @@ bool ForwardOp::on_tick(int64_t now_ms) {
         if (now_ms >= merge_arrived_ms_ + kFinishAfterMs || is_target_replaced()) begin_finishing();
         return check_finisher();
     }
+    if (request_.node != 0 && origin() != nullptr) peers_.runner.pass_unblock(*origin()->state, target_);
     const bool must_leave = is_target_replaced() || (is_blocked_ && is_handing_over());
     return end_if_unblocked() || (must_leave && leave_target(now_ms));
 }

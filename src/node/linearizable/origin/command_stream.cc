@@ -327,6 +327,8 @@ bool CommandStream::on_timer(int64_t elapsed_ms) {
     check_attempt();
     if (blocking_ && client_.state->unblock.load() != 0) (void)may_go_on_waiting();
     if (unanswered_.empty()) return true;
+    if (unanswered_.front().kind == Kind::replica_wait)
+        shared_.peers.runner.pass_unblock(*client_.state, path_.term.node);
     if (has_no_timeout()) quiet_ms_ = 0;
     if (has_timed_out()) fail_all(awaits_reroute_ ? kSwitchTakesLong : kNoMajority);
     return true;

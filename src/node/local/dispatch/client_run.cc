@@ -283,7 +283,8 @@ void ClientCore::resume() {
         return;
     }
     if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) return retry_key_wait();
-    const int unblock = cluster.waits_elsewhere ? 0 : state->unblock.exchange(0);  // see ForwardOp
+    const bool is_blocked_elsewhere = cluster.waits_elsewhere || (state->blocked && pause != Pause::block);
+    const int unblock = is_blocked_elsewhere ? 0 : state->unblock.exchange(0);  // see ForwardOp
     if (unblock != 0 && pause == Pause::block) {
         finish_block(true, unblock != 1);
         return;

@@ -101,6 +101,7 @@ void account_routed(ClientCore& client, const CommandSpec& spec, Args args) {
     const bool is_pending = client.replies->attach(
         client.cluster.routed_reply, std::make_unique<ForwardedCommand>(spec, ShownWords(spec, args)));
     if (!is_pending || forward_accounting_cc::is_counted_early(spec)) worker.stats.called(spec, 0, false);
+    if (is_pending && spec.spread == Spread::wait) client.state->blocked = true;
     if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
     if (!is_pending || (spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, client, spec, args);
     client.cluster.awaits_trace = is_pending && (spec.flags & kRunsCommands) != 0;
@@ -128,6 +129,10 @@ void account_abandoned(ClientCore& client, const ForwardedCommand& command) {
 void account_reply(ClientCore& client, const ForwardedCommand& command, std::string_view reply) {
     WorkerCore& worker = client.worker;
     const CommandSpec& spec = command.spec;
+    if (spec.spread == Spread::wait) {
+        client.state->blocked = false;
+        client.state->unblock = 0;
+    }
     if (!command.refusal.empty() && reply.starts_with('-') && reply.substr(1).starts_with(command.refusal)) {
         worker.stats.rejected(spec);
         return worker.node.error_stats.count(reply.substr(1, reply.find('\r') - 1));
