@@ -9,6 +9,7 @@
 #include "commands/command.h"
 #include "stats/command_trace.h"
 #include "stats/slow_log.h"
+#include "types/common/reused_memory.h"
 
 namespace torc {
 
@@ -16,7 +17,7 @@ class ReplyQueue;
 struct ClientCore;
 
 /// A command as its client sent it. It stays in the ReplyQueue until its reply leaves.
-struct ForwardedCommand {
+struct ForwardedCommand : ReusedMemory<ForwardedCommand, 512> {
     ForwardedCommand(const CommandSpec& row, Args shown) : spec(row), words(shown) {}
 
     const CommandSpec& spec;
