@@ -41,7 +41,7 @@ NodeFaces::NodeFaces(NodeCore& node, const StoreMaintenance& maintenance)
 /// Counters of all workers together, since the start.
 struct NodeFaces::Sums {
     Baseline totals;
-    uint64_t reads = 0, writes = 0, changes = 0;
+    uint64_t reads = 0, writes = 0;
 };
 
 NodeFaces::Sums NodeFaces::sums() const {
@@ -59,7 +59,6 @@ NodeFaces::Sums NodeFaces::sums() const {
             sums.totals.expired += worker->counters.expired.load();
             sums.totals.expired_fields += worker->counters.expired_fields.load();
             sums.totals.evicted += worker->counters.evicted.load();
-            sums.changes += worker->counters.changes.load();
             sums.reads += worker->traffic.reads.load();
             sums.writes += worker->traffic.writes.load();
         }
@@ -172,11 +171,12 @@ void add_table_facts(const Store& store, PersistenceFacts& facts) {
 }
 
 PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& backups,
-                                   const StoreMaintenance& maintenance, uint64_t changes) {
+                                   const StoreMaintenance& maintenance) {
     PersistenceFacts facts;
     facts.loading = node.loading.load() || node.importing.load();
     facts.loading_started_s = node.started_ms.load() / 1000;
-    facts.changes_since_backup = changes - backups.changes_at_save();
+    const uint64_t saved_changes = backups.changes_at_save();
+    facts.changes_since_backup = node.total_changes() - saved_changes;
     facts.backup_running = backups.backup_running();
     facts.backup_started_s = backups.started_seconds();
     facts.last_backup_s = backups.last_backup_seconds();
@@ -287,7 +287,7 @@ NodeFacts NodeFaces::facts() const {
     facts.server = server_facts(node_);
     facts.cpu = cpu_facts();
     facts.scripts = script_facts();
-    facts.persistence = persistence_facts(node_, backups_, maintenance_, now.changes);
+    facts.persistence = persistence_facts(node_, backups_, maintenance_);
     backup_service_.add_facts(facts.persistence);
     facts.clients = client_facts(node_);
     facts.memory = memory_facts(node_, facts.persistence.log_buffered_bytes, facts.clients.memory_bytes);

@@ -119,6 +119,16 @@ class ForwardingNode : public ClusterModesFixture {
         EXPECT_THAT(read(client), testing::StartsWith("-UNBLOCKED"));
         EXPECT_EQ(ask(machine, "CLIENT UNBLOCK " + id), ":0\r\n");
     }
+
+    void expect_a_replica_to_count_its_changes() {
+        const auto unsaved = [this] {
+            const std::string info = ask(b_, "INFO persistence"), field = "rdb_changes_since_last_save:";
+            return std::stoull(info.substr(info.find(field) + field.size()));
+        };
+        const auto before = unsaved();
+        EXPECT_EQ(ask(b_, "SET {t}d 1"), "+OK\r\n");
+        EXPECT_EQ(unsaved(), before + 1);
+    }
 };
 
 TEST_P(ForwardingNode, AnswersForItsOwnClients) {
@@ -131,6 +141,7 @@ TEST_P(ForwardingNode, AnswersForItsOwnClients) {
     expect_evalsha_to_stay_evalsha();
     expect_remote_refusals_to_count_as_rejected();
     for (const unsigned machine : {a_, b_}) expect_a_wait_to_be_unblocked(machine);
+    expect_a_replica_to_count_its_changes();
     EXPECT_THAT(ask(b_, "SCRIPT KILL"), testing::StartsWith("-NOTBUSY"));
 }
 

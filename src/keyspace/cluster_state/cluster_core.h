@@ -113,6 +113,7 @@ struct Topology {
 struct ClusterCounters {
     std::atomic<uint64_t> forwards_sent{0}, forwards_served{0};
     std::atomic<uint64_t> writes_finished{0};  // forwarded writes that were answered from their receipts
+    std::atomic<uint64_t> followed_changes{0};  // of linearizable keys, applied from their leaders
     std::atomic<uint64_t> digest_mismatches{0}, quorum_joins{0}, read_repairs{0};
     std::atomic<uint64_t> in_doubt{0}, no_replicas{0}, hedges{0}, hedges_won{0}, redirects{0};
     std::atomic<uint64_t> hints_delivered{0}, hints_refused{0};

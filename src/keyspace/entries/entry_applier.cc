@@ -33,6 +33,7 @@ EntryApplier::Outcome EntryApplier::apply_run(std::span<const std::string_view> 
     now_ms_ = now_ms;
     store_.begin(batch_, now_ms);
     const Status status = change_keys(mode);
+    if (status == Status::done) ClusterCounters::add(cluster_.counters.followed_changes, changes_.size());
     if (position && (status == Status::done || status == Status::broken)) {
         StoredPosition stored = *position;
         if (status == Status::broken) stored.position.number = StoredPosition::kBroken;

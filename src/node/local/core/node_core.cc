@@ -2,6 +2,7 @@
 
 #include "commands/command_table.h"
 #include "control/control_plane.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/core/disk_health.h"
 #include "node/local/core/shared_users.h"
 #include "node/local/core/watched_disk.h"
@@ -33,7 +34,7 @@ NodeCore::~NodeCore() = default;
 
 uint64_t NodeCore::total_changes() const {
     std::lock_guard guard(workers_mutex);
-    uint64_t changes = 0;
+    uint64_t changes = cluster != nullptr ? cluster->counters.followed_changes.load() : 0;
     for (const WorkerCore* worker : workers) changes += worker->counters.changes.load();
     return changes;
 }

@@ -87,7 +87,7 @@ struct NodeCore {
     LoadHistory load_history;
     std::atomic<uint64_t> base_memory_bytes{0};  // of a node without keys; doesn't count against maxmemory
     MemoryOverhead memory_overhead{environment.allocator_use};
-    uint64_t total_changes() const;  // of all workers
+    uint64_t total_changes() const;  // to this node's copy of the data
     DbId logical_db(DbId physical) const;  // a shard is locked
 
     std::atomic<bool> loading{true};
