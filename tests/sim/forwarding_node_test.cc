@@ -76,6 +76,59 @@ class ForwardingNode : public ClusterModesFixture {
         ask(a_, "CLIENT PAUSE 3000 WRITE");
         EXPECT_EQ(ask(b_, "INCR {t}paused"), ":1\r\n");
     }
+
+    void expect_limits_to_reach_the_coordinator() {
+        EXPECT_EQ(ask(connect(b_), {"CONFIG SET zset-max-ziplist-entries 0 timeout 77", "ZADD {t}z 1 m",
+                                    "OBJECT ENCODING {t}z"}),
+                  "+OK\r\n:1\r\n" + bulk("skiplist"));
+        EXPECT_THAT(ask(a_, "CONFIG GET timeout"), testing::EndsWith(bulk("0")));
+        EXPECT_THAT(ask(connect(b_), {"MULTI", "CONFIG SET hll-sparse-max-bytes 9", "EXEC"}),
+                    testing::EndsWith("*1\r\n+OK\r\n"));
+        EXPECT_THAT(ask(c_, "CONFIG GET hll-sparse-max-bytes"), testing::EndsWith(bulk("9")));
+    }
+
+    void expect_evalsha_to_stay_evalsha() {
+        const std::string sha = ask(b_, "SCRIPT LOAD \"return 7\"").substr(5, 40);
+        const std::string evalsha = "EVALSHA " + sha + " 1 {t}a";
+        const Connection client = connect(b_), monitor = connect(b_);
+        ask(monitor, {"CONFIG RESETSTAT", "ACL SETUSER app on nopass ~* +@all -eval", "MONITOR"});
+        EXPECT_EQ(ask(client, {"AUTH app any", evalsha, "MULTI", evalsha, "EXEC"}),
+                  "+OK\r\n:7\r\n+OK\r\n+QUEUED\r\n*1\r\n:7\r\n");
+        EXPECT_THAT(*monitor.received, has("MULTI.*evalsha\" \"" + sha));
+        EXPECT_THAT(ask(b_, "INFO commandstats"), has("cmdstat_evalsha:calls=2,"));
+        EXPECT_THAT(ask(client, {"evAL \"return 7\" 1 {t}a"}), testing::StartsWith("-NOPERM"));
+    }
+
+    void expect_remote_refusals_to_count_as_rejected() {
+        auto& limit = cluster_.machine(a_).process->node().config().live.max_entry_bytes;
+        const int64_t usual = limit.exchange(8);
+        EXPECT_THAT(ask(b_, "APPEND {t}s 123456789"), has("^-ERR entry is larger"));
+        limit.store(usual);
+        EXPECT_THAT(ask(b_, "INFO commandstats"),
+                    has("cmdstat_append:calls=0,[^\r]*rejected_calls=1,failed_calls=0"));
+    }
+
+    void expect_a_wait_to_be_unblocked(unsigned machine) {
+        const Connection client = connect(machine);
+        const std::string id = std::to_string(std::stoull(ask(client, {"CLIENT ID"}).substr(1)));
+        EXPECT_EQ(ask(client, {"SET {t}w 1", "WAIT 3 0", "WAIT 3 0"}), "+OK\r\n");
+        EXPECT_THAT(ask(machine, "INFO clients"), has("blocked_clients:1\r"));
+        EXPECT_EQ(ask(machine, "CLIENT UNBLOCK " + id), ":1\r\n");
+        EXPECT_EQ(read(client), ":2\r\n");
+        EXPECT_EQ(ask(machine, "CLIENT UNBLOCK " + id + " ERROR"), ":1\r\n");
+        EXPECT_THAT(read(client), testing::StartsWith("-UNBLOCKED"));
+        EXPECT_EQ(ask(machine, "CLIENT UNBLOCK " + id), ":0\r\n");
+    }
+
+    void expect_a_replica_to_count_its_changes() {
+        const auto unsaved = [this] {
+            const std::string info = ask(b_, "INFO persistence"), field = "rdb_changes_since_last_save:";
+            return std::stoull(info.substr(info.find(field) + field.size()));
+        };
+        const auto before = unsaved();
+        EXPECT_EQ(ask(b_, "SET {t}d 1"), "+OK\r\n");
+        EXPECT_EQ(unsaved(), before + 1);
+    }
 };
 
 TEST_P(ForwardingNode, AnswersForItsOwnClients) {
@@ -84,6 +137,11 @@ TEST_P(ForwardingNode, AnswersForItsOwnClients) {
     expect_denials_in_the_own_log();
     expect_node_commands_to_stay();
     expect_to_wait_for_a_paused_coordinator();
+    expect_limits_to_reach_the_coordinator();
+    expect_evalsha_to_stay_evalsha();
+    expect_remote_refusals_to_count_as_rejected();
+    for (const unsigned machine : {a_, b_}) expect_a_wait_to_be_unblocked(machine);
+    expect_a_replica_to_count_its_changes();
     EXPECT_THAT(ask(b_, "SCRIPT KILL"), testing::StartsWith("-NOTBUSY"));
 }
 
