@@ -118,7 +118,8 @@ void CellUndo::roll_back(WriteBatch& batch, int64_t now_ms) {
     for (const auto& [name, earlier] : earlier_) {
         const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
         Record* const present = record_of(key);
-        if (present == nullptr || present->value() == earlier.cell) continue;
+        // A deleted linearizable key leaves no tombstone.
+        if (present == nullptr ? earlier.cell.empty() : present->value() == earlier.cell) continue;
         if (is_paged_cell(earlier.cell)) restore_pages(batch, key.slot, *earlier.snapshot, *present, now_ms);
         if (earlier.cell.empty())
             cells_.forget(batch, key, present);

@@ -10,7 +10,7 @@ import unittest
 
 from harness.cases import EndingTestCase
 from harness.client import ErrorReply, as_map
-from harness.cluster import PATIENT, Cluster
+from harness.cluster import PATIENT, Cluster, tag_of
 from harness.node import Workplace
 from harness.wait import wait_for
 
@@ -165,6 +165,20 @@ class OneNodeDown(ThreeNodes):
         self.nodes[0].start().wait_ready()
         self.cluster.wait_settled()
         self.assertEqual(self.nodes[0].call("MSETNX", "a", 1, "c", 2), 0)
+
+
+class LinearizableKeys(ThreeNodes):
+    def test_a_script_that_runs_again_finds_the_keys_that_it_had_deleted(self):
+        node = self.cluster.primary_of(0)  # it runs the script both times
+        tag = tag_of(node, "queue")
+        self.assertEqual(node.call("TORC.RING", "LINEARIZABLE", "ADD", "", timeout=30), b"OK")
+        node.call("RPUSH", tag + "short", "job", timeout=30)
+        node.call("RPUSH", tag + "long", *range(10_000))
+        script = """
+            local found = {redis.call('lpop', KEYS[1]), redis.call('llen', KEYS[2]), redis.call('del', KEYS[2])}
+            redis.call('set', 'elsewhere', 1)
+            return found"""
+        self.assertEqual(node.call("EVAL", script, 2, tag + "short", tag + "long", timeout=30), [b"job", 10_000, 1])
 
 
 class OneCoordinator(ThreeNodes):
