@@ -304,11 +304,15 @@ void SimLoop::post(std::function<void()> task) {
 
 void SimLoop::run_blocking(std::function<void()> task) {
     const int64_t us = disk_delay_us ? disk_delay_us() : 100;
-    net_.events().after(us, [alive = std::weak_ptr(alive_), this, task = std::move(task)] {
+    if (alive_ == nullptr) return;
+    const auto kept = disk_tasks_.insert(disk_tasks_.end(), std::move(task));
+    net_.events().after(us, [alive = std::weak_ptr(alive_), this, kept] {
         if (alive.expired()) return;
-        runner_([alive, this, task] {
+        runner_([alive, this, kept] {
             if (alive.expired()) return;
-            task();
+            const auto due = std::move(*kept);
+            disk_tasks_.erase(kept);
+            due();
             post([] {});
         });
     });
@@ -444,6 +448,7 @@ void SimLoop::die(bool silently) {
     if (alive_ == nullptr) return;
     alive_ = nullptr;
     tasks_.clear();
+    disk_tasks_.clear();
     kept_.clear();
     for (const auto& [key, link] : std::map(links_)) {
         auto& end = link->ends[std::get<1>(key) ? 0 : 1];

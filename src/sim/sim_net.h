@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -190,6 +191,7 @@ class SimLoop final : public WorkerHost, public BusDialer, private BusUser {
     BusUser* direct_user_ = this;  // gets the direct links: the router, if there is one
     std::function<void()> begin_turn_, end_turn_;
     std::deque<std::function<void()>> tasks_;
+    std::list<std::function<void()>> disk_tasks_;  // they hold parts of the node, so they must die with it
     bool turn_wanted_ = false;
     std::map<NodeId, Kept> kept_;
     uint64_t backoffs_ = 0;

@@ -102,6 +102,15 @@ TEST_F(SimNetTest, ADeadProcessGetsNothingAndItsPeerHearsOfItsEnd) {
     EXPECT_THAT(a.links, IsEmpty());
 }
 
+TEST_F(SimNetTest, APendingDiskTaskDiesWithItsProcess) {
+    const auto runs = std::make_shared<int>(0);
+    b.data.run_blocking([runs] { ++*runs; });
+    b.data.die(false);
+    EXPECT_EQ(runs.use_count(), 1);
+    run_ms(10);
+    EXPECT_EQ(*runs, 0);
+}
+
 TEST_F(SimNetTest, OfTwoDialledAtOnceOneStays) {
     a.data.dial({SimNet::host_of(1), SimNet::kBusPort});
     link();
