@@ -47,18 +47,27 @@ class SharedCopy final : public ExchangeCopy {
     }
     bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override {
         if (!copy_.list(slot, leaf, out)) return false;
-        if (!placement_.is_plain())
-            std::erase_if(out, [&](const KeyDigest& key) { return placement_.copies(key.key) < least_; });
-        if (const auto topology = cluster_.topology(); has_linearizable_cells(*topology->ring))
-            std::erase_if(out, [&](const KeyDigest& key) { return is_linearizable_cell(*topology->ring, key.key); });
+        keep_shared(out);
         return true;
     }
+    bool list_range(KeyRange& range, std::vector<KeyDigest>& out) override {
+        if (!copy_.list_range(range, out)) return false;
+        keep_shared(out);
+        return true;
+    }
+    void begin_comparison(SlotId slot) override { copy_.begin_comparison(slot); }
     Read read(std::string_view key, std::string& cell) override { return copy_.read(key, cell); }
     bool merge(std::string_view key, std::string_view cell) override { return copy_.merge(key, cell); }
     void fetch(std::span<const std::string_view> keys) override { copy_.fetch(keys); }
     size_t max_item_bytes() const override { return copy_.max_item_bytes(); }
 
   private:
+    void keep_shared(std::vector<KeyDigest>& out) const {
+        if (!placement_.is_plain())
+            std::erase_if(out, [&](const KeyDigest& key) { return placement_.copies(key.key) < least_; });
+        if (const auto topology = cluster_.topology(); has_linearizable_cells(*topology->ring))
+            std::erase_if(out, [&](const KeyDigest& key) { return is_linearizable_cell(*topology->ring, key.key); });
+    }
     /// Of those that fewer owners keep; the copy's own is of the others.
     template <class Visit>
     void for_each_forest(Visit visit) const {

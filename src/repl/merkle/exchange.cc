@@ -90,6 +90,11 @@ struct Exchange::Impl {
     bool page_is_full() const { return to_pull.size() + to_push.size() >= kPageKeys; }
 };
 
+bool ExchangeCopy::list_range(KeyRange& range, std::vector<KeyDigest>& out) {
+    range = {range.slot, range.leaf, 0, 0};
+    return list(range.slot, range.leaf, out);
+}
+
 size_t ExchangeCopy::max_item_bytes() const {
     return kMaxExchangeItem;
 }
@@ -247,6 +252,7 @@ bool Exchange::Impl::take_leaves(std::string_view bytes) {
     for (unsigned i = 0; i < kSlotsPerShard; ++i) {
         if ((slots_asked >> i & 1) == 0) continue;
         const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + i);
+        copy.begin_comparison(slot);
         const auto ours = copy.leaves(slot);
         const auto& theirs = reply->slots[at++];
         for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf) {
@@ -316,7 +322,7 @@ bool Exchange::Impl::compare_ranges() {
     for (; compared < ranges_reply.ranges.size(); ++compared) {
         if (page_is_full()) return true;
         const KeyRange& range = ranges_asked.ranges[compared];
-        if (!listing.load(copy, range.slot, range.leaf)) {
+        if (!listing.load(copy, range)) {
             list_soon(
                 copy,
                 std::span(ranges_asked.ranges).subspan(compared, ranges_reply.ranges.size() - compared));

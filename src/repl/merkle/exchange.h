@@ -36,6 +36,8 @@
 
 namespace torc {
 
+struct KeyRange;
+
 struct KeyDigest {
     std::string key;
     uint64_t digest = 0;
@@ -54,6 +56,11 @@ class ExchangeCopy {
     /// Keys of one slot that fall into `leaf`, with their digests. False: can't be had now (locked, or on its
     /// way from the disk); ask again.
     virtual bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) = 0;
+    /// The same for a part of a leaf, as of any moment since the slot's last begin_comparison(). A copy that
+    /// lists the whole leaf instead widens `range`.
+    virtual bool list_range(KeyRange& range, std::vector<KeyDigest>& out);
+    /// Both ends of an exchange call this before they list any of the slot's keys.
+    virtual void begin_comparison(SlotId /*slot*/) {}
     enum class Read : uint8_t { found, absent, later };
     /// The key's cell as it is sent to others.
     virtual Read read(std::string_view key, std::string& cell) = 0;

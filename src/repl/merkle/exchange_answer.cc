@@ -33,6 +33,7 @@ class Answerer {
         LeavesReply reply;
         for (unsigned i = 0; i < kSlotsPerShard; ++i) {
             if ((request.slots >> i & 1) != 0) {
+                copy_.begin_comparison(slot_of(request.shard, i));
                 reply.slots.push_back(copy_.leaves(slot_of(request.shard, i)));
             }
         }
@@ -91,10 +92,10 @@ std::string Answerer::operator()(const RangesRequest& request) {
     size_t listed = 0;
     kept_.reserve(request.ranges.size());
     for (const KeyRange& range : request.ranges) {
-        if (!listing_.is_of(range.slot, range.leaf)) {
+        if (!listing_.covers(range)) {
             if (!reply.ranges.empty() && listed >= kListingBudget) break;
             if (!reply.ranges.empty()) kept_.push_back(std::exchange(listing_, {}));
-            if (!listing_.load(copy_, range.slot, range.leaf)) {
+            if (!listing_.load(copy_, range)) {
                 list_soon(copy_, request.ranges);
                 break;
             }

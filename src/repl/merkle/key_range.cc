@@ -37,11 +37,16 @@ bool listed_before(uint64_t hash_a, std::string_view a, uint64_t hash_b, std::st
     return hash_a != hash_b ? hash_a < hash_b : a < b;
 }
 
-bool LeafListing::load(ExchangeCopy& copy, SlotId slot, unsigned leaf) {
-    if (is_of(slot, leaf)) return true;
+bool LeafListing::covers(const KeyRange& range) const {
+    return loaded_ && range_.slot == range.slot && range_.lowest_hash() <= range.lowest_hash() &&
+           range_.highest_hash() >= range.highest_hash();
+}
+
+bool LeafListing::load(ExchangeCopy& copy, KeyRange range) {
+    if (covers(range)) return true;
     loaded_ = false;
     std::vector<KeyDigest> keys;
-    if (!copy.list(slot, leaf, keys)) return false;
+    if (!copy.list_range(range, keys)) return false;
     entries_.clear();
     entries_.reserve(keys.size());
     for (KeyDigest& key : keys) {
@@ -53,8 +58,7 @@ bool LeafListing::load(ExchangeCopy& copy, SlotId slot, unsigned leaf) {
     std::sort(entries_.begin(), entries_.end(), [](const Entry& a, const Entry& b) {
         return listed_before(a.hash, a.key.key, b.hash, b.key.key);
     });
-    slot_ = slot;
-    leaf_ = leaf;
+    range_ = range;
     loaded_ = true;
     return true;
 }
@@ -77,7 +81,8 @@ void list_soon(ExchangeCopy& copy, std::span<const KeyRange> ranges) {
     std::vector<KeyDigest> unused;
     const KeyRange* before = nullptr;
     for (const KeyRange& range : ranges) {
-        if (before == nullptr || before->slot != range.slot) (void)copy.list(range.slot, range.leaf, unused);
+        KeyRange listed = range;
+        if (before == nullptr || before->slot != range.slot) (void)copy.list_range(listed, unused);
         before = &range;
     }
     copy.fetch({});

@@ -28,7 +28,7 @@ struct KeyRange {
     friend bool operator==(const KeyRange&, const KeyRange&) = default;
 };
 
-/// One leaf's keys of this node's copy, in the order in which both ends compare: by hash, then by key.
+/// This node's keys of a leaf or a part of it, in the order in which both ends compare: by hash, then by key.
 class LeafListing {
   public:
     struct Entry {
@@ -36,9 +36,9 @@ class LeafListing {
         KeyDigest key;
     };
 
-    /// Makes it the listing of that leaf, at no cost when it already is. False: can't be had now.
-    bool load(ExchangeCopy& copy, SlotId slot, unsigned leaf);
-    bool is_of(SlotId slot, unsigned leaf) const { return loaded_ && slot_ == slot && leaf_ == leaf; }
+    /// Makes it cover the range, at no cost when it already does. False: can't be had now.
+    bool load(ExchangeCopy& copy, KeyRange range);
+    bool covers(const KeyRange& range) const;
     size_t size() const { return entries_.size(); }
 
     /// The range's entries behind the key `after` (empty: all); valid until the next load().
@@ -46,8 +46,7 @@ class LeafListing {
 
   private:
     bool loaded_ = false;
-    SlotId slot_ = 0;
-    unsigned leaf_ = 0;
+    KeyRange range_;
     std::vector<Entry> entries_;
 };
 

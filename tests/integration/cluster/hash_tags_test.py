@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Eviction, expiry and RANDOMKEY when a hash tag puts most keys into one shard.
+"""Eviction, expiry, repair and RANDOMKEY when a hash tag puts most keys into one shard.
 
 usage: hash_tags_test.py SERVER [TEST ...]
 """
+import itertools
 import sys
 import time
 import unittest
@@ -20,6 +21,7 @@ class HashTags(SingleServerCase):
         cluster = Cluster(self.binary, self.root, [*PATIENT, "--cluster-coordinators", "all", *options])
         self.addCleanup(cluster.stop)
         self.node = cluster.form(3).nodes[0]
+        return cluster
 
     def check_a_new_working_set_stays(self):
         client = self.connect()
@@ -43,6 +45,36 @@ class HashTags(SingleServerCase):
         at = int(time.time()) + 3
         self.connect().pipeline([("EXPIREAT", f"{{old}}:{number}", at) for number in range(4500)])
         wait_for("the keys to expire", lambda: self.node.call("DBSIZE") <= 600)
+
+    def check_a_busy_slot_is_copied(self, *options):
+        cluster = self.start_cluster(*options)
+        client, numbers = self.connect(), itertools.count()
+
+        def run_jobs(count):
+            keys = [f"{{queue}}:{number}" for number in itertools.islice(numbers, count)]
+            client.pipeline([("SET", key, "job") for key in keys] + [("DEL", key) for key in keys[::2]])
+
+        def is_settled_under_load():
+            run_jobs(100)
+            return not cluster.why_unsettled(3)
+
+        returning = cluster.nodes[2]
+        returning.terminate()
+        run_jobs(300_000)
+        returning.start().wait_ready()
+        wait_for("the node to catch up", is_settled_under_load, 120)
+        keys = f"keys={next(numbers) // 2},"
+        wait_for("the node to have all keys", lambda: returning.info("keyspace")["db0"].startswith(keys))
+        return cluster
+
+    def test_a_busy_slot_catches_up_and_is_handed_off(self):
+        drained = self.check_a_busy_slot_is_copied().nodes[1]
+        drained.call("TORC.DRAIN")
+        wait_for("the handoff", lambda: len(drained.ring()["members"]) == 2
+                 and int(drained.info("default")["hints_pending"]) == 0, 120)
+
+    def test_a_busy_linearizable_slot_catches_up(self):
+        self.check_a_busy_slot_is_copied("--cluster-linearizable", "yes")
 
     def test_randomkey_finds_a_live_key_among_expired_ones(self):
         self.start("--enable-debug-command", "yes").call("DEBUG", "SET-ACTIVE-EXPIRE", 0)

@@ -102,6 +102,7 @@ class ShardSync::ExchangeOp final : public BusOp {
             return now - sent_ms_ > kStepTimeoutMs && end(false);
         }
         if (sent_ms_ != 0 && sync_.peers_.links.is_transferring(peer_, now)) sent_ms_ = now;
+        if (sync_.copy_.is_listing(shard_) && sync_.cluster_.disk == DiskState::healthy) sent_ms_ = now;
         if (sent_ms_ != 0 && now - sent_ms_ > kStepTimeoutMs) return end(false);
         return advance();
     }
@@ -183,6 +184,7 @@ void ShardSync::on_timer() {
     table_repair_.on_timer();
     trimmer_.on_timer();
     watch_comparisons();
+    backlog_.drop_if_idle(now);
     copy_.age_cold(now);
 }
 
@@ -498,11 +500,11 @@ class ShardSync::HandOffOp final : public BusOp {
         uint64_t digest = 0;
         bool kept = false;  // an owner doesn't take it
     };
-    HandOffOp(ShardSync& sync, ShardId shard, std::vector<Key> keys, std::vector<NodeId> owners)
+    HandOffOp(ShardSync& sync, ShardId shard, std::vector<KeyDigest> keys, std::vector<NodeId> owners)
         : sync_(sync),
           shard_(shard),
-          epoch_(sync.peers_.plans.topology().ring->epoch()),
-          keys_(std::move(keys)) {
+          epoch_(sync.peers_.plans.topology().ring->epoch()) {
+        for (KeyDigest& key : keys) keys_.push_back({std::move(key.key), key.digest});
         for (const NodeId owner : owners) targets_.push_back({owner, true});
         TORC_CHECK(!targets_.empty());  // Invariant 10
         std::vector<uint64_t> digests;
@@ -721,6 +723,31 @@ std::vector<NodeId> ShardSync::keepers(ShardId shard, Copies copies) const {
     return keepers;
 }
 
+void ShardSync::find_batch(ShardId shard, Copies copies, HandoffBatch& batch) {
+    const RingTable& ring = peers_.plans.ring();
+    const HandoffBacklog::Walk walk{shard, copies, ring.epoch()};
+    std::vector<KeyDigest>& keys = batch.keys;
+    keys = backlog_.take(walk, kHandOffKeys, peers_.clock.now_ms());
+    if (!keys.empty()) return;
+    const size_t max_keys = backlog_.empty() ? HandoffBacklog::kMaxKeys : kHandOffKeys;
+    const auto& kept = shards_[shard].kept;
+    for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot) {
+        // Of the other slots as well, so that the disk is asked for all at once.
+        batch.later |= !copy_.walk(static_cast<SlotId>(slot), [&](std::string_view key, uint64_t digest) {
+            if (keys.size() >= max_keys || cluster_.placement.copies(key) != copies) return;
+            if (!kept.empty() && kept.contains(entry_hash(key, digest))) return;
+            if (is_linearizable_cell(ring, key))
+                batch.has_linearizable = true;  // the state transfer's code drops it
+            else
+                keys.push_back({std::string(key), digest});
+        });
+        if (keys.size() >= kHandOffKeys) break;
+    }
+    if (keys.size() <= kHandOffKeys) return;
+    backlog_.fill(walk, std::move(keys));
+    keys = backlog_.take(walk, kHandOffKeys, peers_.clock.now_ms());
+}
+
 void ShardSync::hand_off(ShardId shard, ShardState& state) {
     const RingTable& ring = *peers_.plans.topology().ring;
     if (handing_off_ >= kMostHandOffs) return;
@@ -732,10 +759,10 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
     if (rank == kAllOwners) kinds.push_back(kAllOwners);
     for (const auto& kind : cluster_.placement.kinds())
         if (kind->copies <= rank) kinds.push_back(kind->copies);
-    std::vector<HandOffOp::Key> keys;
+    HandoffBatch batch;
     std::vector<NodeId> owners;
     const int64_t bytes = cluster_.cells[shard].bytes.load(std::memory_order_relaxed);
-    bool seen = true, later = false, has_linearizable = false;
+    bool seen = true;
     local_.release_locks();
     for (const Copies copies : kinds) {
         owners = keepers(shard, copies);
@@ -743,24 +770,13 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
             seen = false;
             continue;
         }
-        for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot) {
-            // Of the other slots as well, so that the disk is asked for all at once.
-            later |= !copy_.walk(static_cast<SlotId>(slot), [&](std::string_view key, uint64_t digest) {
-                if (keys.size() >= kHandOffKeys || cluster_.placement.copies(key) != copies) return;
-                if (!state.kept.empty() && state.kept.contains(entry_hash(key, digest))) return;
-                if (is_linearizable_cell(ring, key))
-                    has_linearizable = true;  // the state transfer's code drops it
-                else
-                    keys.push_back({std::string(key), digest});
-            });
-            if (keys.size() >= kHandOffKeys) break;
-        }
-        seen &= !later;
-        if (!keys.empty()) break;
+        find_batch(shard, copies, batch);
+        seen &= !batch.later;
+        if (!batch.keys.empty()) break;
     }
-    if (keys.empty()) {
-        if (later) state.retry_ms = 0;  // with the next tick
-        if (rank == kAllOwners && seen && !forget_damaged(shard) && (has_linearizable || !state.kept.empty()))
+    if (batch.keys.empty()) {
+        if (batch.later) state.retry_ms = 0;  // with the next tick
+        if (rank == kAllOwners && seen && !forget_damaged(shard) && (batch.has_linearizable || !state.kept.empty()))
             state.kept_bytes = bytes;
         return;
     }
@@ -768,7 +784,7 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
     ++handing_off_;
     const uint64_t number =
         peers_.ops
-            .add(std::make_unique<HandOffOp>(*this, shard, std::move(keys), std::move(owners)), 10'000)
+            .add(std::make_unique<HandOffOp>(*this, shard, std::move(batch.keys), std::move(owners)), 10'000)
             .number;
     peers_.ops.step(number, [](BusOp& op) { return static_cast<HandOffOp&>(op).start(); });
 }

@@ -32,6 +32,7 @@
 #include "node/leaderless/cleanup/reaper.h"
 #include "node/leaderless/cleanup/trimmer.h"
 #include "node/leaderless/repair/catch_up.h"
+#include "node/leaderless/repair/handoff_backlog.h"
 #include "node/leaderless/repair/table_repair.h"
 #include "node/leaderless/transfer/cell_copy.h"
 #include "node/peers/peer_layer.h"
@@ -117,6 +118,12 @@ class ShardSync {
     bool is_due(const ShardState& state, int64_t now) const;
     bool is_compared_in_time(ShardId shard, const ShardState& state, int64_t now) const;
     std::vector<NodeId> keepers(ShardId shard, Copies copies) const;
+    struct HandoffBatch {
+        std::vector<KeyDigest> keys;
+        bool later = false;  // a slot couldn't be walked yet
+        bool has_linearizable = false;
+    };
+    void find_batch(ShardId shard, Copies copies, HandoffBatch& batch);
     void hand_off(ShardId shard, ShardState& state);
     bool forget_damaged(ShardId shard);
     void hand_off_ended(ShardId shard, bool good);  // at once again, or after a pause
@@ -136,6 +143,7 @@ class ShardSync {
     Expirer expirer_;
     CatchUp catch_up_;
     TableRepair table_repair_;
+    HandoffBacklog backlog_;
     std::vector<ShardState> shards_;
     unsigned running_ = 0;
     unsigned handing_off_ = 0;  // batches

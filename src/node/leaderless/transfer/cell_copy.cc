@@ -48,7 +48,8 @@ CellCopy::CellCopy(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler)
       reconciler_(reconciler),
       cells_(*worker_store(worker), peers.cluster),
       records_(worker.host, cells_.store()),
-      listings_(worker.host, cells_.store()) {}
+      listings_(worker.host, cells_.store()),
+      snapshots_(worker.host, cells_.store()) {}
 
 Store* CellCopy::worker_store(WorkerCore& worker) {
     return worker.node.store.get();
@@ -72,6 +73,7 @@ void CellCopy::age_cold(int64_t now_ms) {
     listings_.set_bound(each);
     records_.age(now_ms);
     listings_.age(now_ms);
+    snapshots_.age(now_ms);
     release_if_large(out_);
     if (worker_.index != 0) return;
     cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes));
@@ -92,11 +94,24 @@ bool CellCopy::correct_leaves(SlotId slot) {
     const auto add = [&](std::string_view key, uint64_t digest) {
         leaves[cluster.placement.copies(key)][leaf_of_key(key)] ^= entry_hash(key, digest);
     };
-    return walk_locked(slot, std::nullopt, add, [&] {
+    const auto correct = [&] {
         for (const auto& [copies, hashes] : leaves)
             for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
                 cluster.forest_of(copies).correct(slot, leaf, hashes[leaf]);
-    });
+    };
+    if (!snapshots_.has(slot)) return walk_locked(slot, std::nullopt, add, correct);
+    const SlotSnapshots::Snapshot* const snapshot = snapshots_.find(slot);
+    const TriedLock lock(cells_.store().shard_lock(shard_of(slot)));
+    if (!lock || snapshot == nullptr || snapshot->slot_hash != hash_in_all_trees(slot)) return false;
+    for (const LeafListing::Entry& entry : snapshot->keys) add(entry.key.key, entry.key.digest);
+    correct();
+    return true;
+}
+
+uint64_t CellCopy::hash_in_all_trees(SlotId slot) const {
+    uint64_t hash = forest().slot_hash(slot);
+    for (const auto& kind : peers_.cluster.placement.kinds()) hash ^= kind->forest.slot_hash(slot);
+    return hash;
 }
 
 bool CellCopy::walk_locked(SlotId slot, std::optional<unsigned> leaf,
@@ -122,6 +137,23 @@ bool CellCopy::list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) {
     out.clear();
     const auto add = [&](std::string_view key, uint64_t digest) { out.push_back({std::string(key), digest}); };
     return walk_locked(slot, leaf, add, [] {});
+}
+
+bool CellCopy::list_range(KeyRange& range, std::vector<KeyDigest>& out) {
+    const SlotId slot = range.slot;
+    if (const SlotSnapshots::Snapshot* const snapshot = snapshots_.find(slot)) {
+        out.clear();
+        auto at = std::ranges::lower_bound(snapshot->keys, range.lowest_hash(), {}, &LeafListing::Entry::hash);
+        for (; at != snapshot->keys.end() && at->hash <= range.highest_hash(); ++at) out.push_back(at->key);
+        return true;
+    }
+    if (const TriedLock lock(cells_.store().shard_lock(shard_of(slot))); !lock || snapshots_.has(slot)) {
+        return false;
+    } else if (snapshots_.is_large(slot) || listings_.lags(slot)) {
+        snapshots_.take(slot, hash_in_all_trees(slot));
+        return false;
+    }
+    return ExchangeCopy::list_range(range, out);
 }
 
 void CellCopy::fetch(std::span<const std::string_view> keys) {

@@ -15,6 +15,7 @@
 #include "keyspace/cells/cell_store.h"
 #include "node/leaderless/transfer/cold_records.h"
 #include "node/leaderless/transfer/slot_listings.h"
+#include "node/leaderless/transfer/slot_snapshots.h"
 #include "repl/merkle/exchange.h"
 
 namespace torc {
@@ -29,6 +30,10 @@ class CellCopy final : public ExchangeCopy {
 
     const MerkleForest& forest() const override;
     bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override;
+    bool list_range(KeyRange& range, std::vector<KeyDigest>& out) override;
+    void begin_comparison(SlotId slot) override { snapshots_.outdate(slot); }
+    /// True while a snapshot of one of the shard's slots is being read, which may take minutes.
+    bool is_listing(ShardId shard) const { return snapshots_.is_reading(shard); }
     /// Of a cell in pages beyond ClusterCore::most_light_weight(), the head.
     Read read(std::string_view key, std::string& cell) override;
     /// Whose cells merge() is given from here on: what stands behind a head is fetched from there.
@@ -71,6 +76,7 @@ class CellCopy final : public ExchangeCopy {
     Read make_whole(const KeyRef& key, std::string_view head, std::string& whole);
     /// Into `out_`; nothing: later.
     std::optional<Merged> join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped);
+    uint64_t hash_in_all_trees(SlotId slot) const;
     /// `leaf`: nothing for all.
     bool walk_locked(SlotId slot, std::optional<unsigned> leaf,
                      const std::function<void(std::string_view key, uint64_t digest)>& visit,
@@ -84,6 +90,7 @@ class CellCopy final : public ExchangeCopy {
     CellStore cells_;
     ColdRecords records_;
     SlotListings listings_;
+    SlotSnapshots snapshots_;
     NodeId peer_ = 0;
     std::string out_;
 };

@@ -82,9 +82,18 @@ const SlotListings::Listing* SlotListings::find(SlotId slot, std::span<const Log
         }
     }
     resize(listing, (listing.keys.size() + listing.wanted.size() + table_keys) * kKeyBytes);
-    if (listing.wanted.empty() && listing.in_table.generation == generation) return &listing;
+    if (listing.wanted.empty() && listing.in_table.generation == generation) {
+        listing.reads = 0;
+        return &listing;
+    }
     incomplete_.insert(slot);
     return nullptr;
+}
+
+bool SlotListings::lags(SlotId slot) const {
+    constexpr unsigned kMaxReads = 3;
+    const auto listing = listings_.find(slot);
+    return listing != listings_.end() && listing->second.reads >= kMaxReads;
 }
 
 bool SlotListings::visit_cold(SlotId slot, std::optional<unsigned> leaf, const Visit& visit) {
@@ -145,6 +154,7 @@ void SlotListings::read_on() {
     take_read();
     for (const SlotId slot : std::exchange(incomplete_, {})) {
         Listing& listing = listings_.at(slot);
+        ++listing.reads;
         for (const uint64_t address : std::exchange(listing.wanted, {}))
             if (!listing.keys.contains(address)) reading_->addresses.emplace(address, slot);
         if (auto wanted = std::exchange(listing.wanted_table, std::nullopt))

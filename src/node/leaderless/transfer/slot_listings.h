@@ -49,6 +49,8 @@ class SlotListings {
     /// Visits the slot's keys that are on disk only, or those of one Merkle leaf. `visit` may erase its key.
     /// Returns false, without a visit, if they haven't all been read yet.
     bool visit_cold(SlotId slot, std::optional<unsigned> leaf, const Visit& visit);
+    /// True if several reads in a row haven't completed the slot's listing.
+    bool lags(SlotId slot) const;
     /// These two work like those of ColdRecords.
     void take_read();
     void read_on();
@@ -71,6 +73,7 @@ class SlotListings {
         std::optional<TableRead> wanted_table;
         Keys keys;
         std::vector<uint64_t> wanted;  // to be read
+        unsigned reads = 0;            // since it was last complete
         size_t bytes = 0;
         int64_t used_ms = 0;
         std::list<SlotId>::iterator in_use_order;

@@ -64,6 +64,16 @@ class Copies : public ClusterFixture {
         });
     }
 
+    bool list(KeyRange& range, std::vector<KeyDigest>& keys) {
+        return turn_with([&] {
+            const bool is_listed = copy_->list_range(range, keys);
+            copy_->fetch({});
+            return is_listed;
+        });
+    }
+    static KeyRange leaf_with(std::string_view key) { return {key_slot(key), static_cast<uint8_t>(leaf_of_key(key)), 0, 0}; }
+    static auto has_key(const std::string& key) { return testing::Contains(testing::Field(&KeyDigest::key, key)); }
+
     std::unique_ptr<CellCopy> copy_;
     std::string cold_;
 };
@@ -96,6 +106,49 @@ TEST_F(Copies, ReadsAndJoinsWhatIsInMemory) {
     EXPECT_TRUE(copy_->list(key_slot("k"), (leaf_of_key("k") + 1) % kLeavesPerSlot, keys));
     EXPECT_TRUE(keys.empty());
     expect_recount(*node->core().store, core());
+}
+
+TEST_F(Copies, ASlotIsListedAlthoughItsKeysKeepLeavingMemory) {
+    begin(200);
+    Connection& client = connect();
+    KeyRange range = leaf_with(cold_);
+    std::vector<KeyDigest> keys;
+    for (int attempt = 0; attempt < 6 && !list(range, keys); ++attempt) {
+        settle();
+        for (int i = 0; i < 100; ++i)
+            client("SET {t}new" + std::to_string(attempt * 100 + i) + " " + std::string(1000, 'v'));
+    }
+    EXPECT_THAT(keys, has_key(cold_));
+}
+
+TEST_F(Copies, ALargeSlotIsListedByRangeAndAnewForEachComparison) {
+    begin();
+    const std::string cell = cell_of("v", 99, stamp_now());
+    KeyRange part = leaf_with("{t}late").child(merkle_key_hash("{t}late") >> 54 & 63);
+    size_t in_part = 0;
+    for (size_t i = 0; i < SlotSnapshots::kLargeSlotKeys; ++i) {
+        ASSERT_TRUE(merge("{t}" + std::to_string(i), cell));
+        in_part += part.holds("{t}" + std::to_string(i)) ? 1 : 0;
+    }
+    const auto compare = [&] {
+        std::vector<KeyDigest> keys;
+        copy_->begin_comparison(part.slot);
+        EXPECT_FALSE(list(part, keys));
+        settle();
+        EXPECT_TRUE(list(part, keys));
+        return keys;
+    };
+    EXPECT_EQ(compare().size(), in_part);
+    ASSERT_TRUE(merge("{t}late", cell));
+    EXPECT_FALSE(copy_->correct_leaves(part.slot));  // the snapshot lacks a key
+    core().forest.correct(part.slot, 0, 123);
+    EXPECT_THAT(compare(), has_key("{t}late"));
+    EXPECT_TRUE(copy_->correct_leaves(part.slot));
+    expect_recount(*node->core().store, core());
+
+    const uint64_t with_snapshot = node->core().store->used_bytes();
+    copy_->age_cold(60'000);
+    EXPECT_LT(node->core().store->used_bytes() + 400'000, with_snapshot);
 }
 
 TEST_F(Copies, ALockedShardIsForLater) {
