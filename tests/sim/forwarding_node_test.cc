@@ -68,6 +68,7 @@ class ForwardingNode : public ClusterModesFixture {
                                  "INCR {t}n", "EXEC", "CLIENT GETNAME", "INCR {t}n"}),
                     testing::EndsWith("*4\r\n+OK\r\n:1\r\n+OK\r\n:2\r\n" + bulk("me")));
         EXPECT_EQ(ask(c_, "INCR {t}n"), ":3\r\n");
+        EXPECT_EQ(ask(b_, "GET {t}n"), bulk("3"));
         ask(b_, "CLIENT UNPAUSE");
         EXPECT_EQ(read(client), ":4\r\n");
     }

@@ -46,7 +46,7 @@ CellStore cell_store_of(PeerLayer& peers) {
 }
 
 bool takes_cells(const LocalReplica& local, size_t bytes) {
-    return (local.log_takes_more() || local.may_merge_unlogged(bytes)) && !local.writes_are_paused();
+    return local.log_takes_more() || local.may_merge_unlogged(bytes);
 }
 
 /// Wakes the commands that are blocked on the key, which may have got elements.

@@ -15,6 +15,7 @@
 #include "commands/scripts.h"
 #include "commands/transactions.h"
 #include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "keyspace/cluster_state/replica_disks.h"
 #include "node/local/core/node_core.h"
@@ -309,6 +310,7 @@ bool is_paused(const GateInput& in) {
     const bool is_about_data = !in.spec.keys.empty() || has(in, kControl | kLocksAll | kLocksScan | kLocksRandom);
     const bool is_clients_ping = has(in, kHealthCheck) && in.client.user != kPeerUser;
     if ((is_about_data || is_clients_ping) && in.node.pause.holds(false, in.worker.now_ms)) return true;
+    if (!is_replicated(in.spec)) return false;  // a read may have to merge what other nodes have written
     if (!runs_queue(in.spec)) return may_have_effects(in.node, in.spec, in.args);
     return std::ranges::any_of(in.client.queue, [&](const QueuedCommand& queued) {
         return may_have_effects(in.node, *queued.spec, queued.words);
