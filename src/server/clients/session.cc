@@ -120,8 +120,8 @@ void Session::preview(std::string_view bytes) {
 
 void Session::on_read(ssize_t result) {
     reading_ = false;
-    if (result == 0) return on_end_of_input();
-    if (result < 0) return close(true);
+    if (result < 0 && !client_->owes_replies()) return close(true);
+    if (result <= 0) return on_end_of_input();
     const auto bytes = static_cast<size_t>(result);
     if (!tls_)
         client_->input().commit(bytes);
@@ -187,7 +187,7 @@ void Session::send() {
 
 void Session::write_some() {
     if (!tls_ && client_->sendable() != 0) return socket_.send_soon();
-    if (tls_ && !write_sealed()) return close(true);
+    if (tls_ && !write_sealed()) return on_send_failure();
     after_write();
 }
 
@@ -196,10 +196,21 @@ std::string_view Session::bytes_to_send() {
 }
 
 void Session::on_sent(ssize_t result, size_t offered) {
-    if (result < 0) return close(true);
+    if (result < 0) return on_send_failure();
     const auto taken = static_cast<size_t>(result);
     client_->sent(taken);
     if (taken < offered) await_writable();  // the kernel's buffer is full: trying again would only say so
+    after_write();
+}
+
+/// Redis runs all commands that it has read before it sends a reply. So those that still wait for the disk or
+/// for other nodes run here too, although the peer has left.
+void Session::on_send_failure() {
+    const bool has_commands = client_->paused() || client_->owes_replies();
+    if (!has_commands || client_->waits_for_reader() || client_->state().follows) return close(true);
+    peer_ended_ = true;
+    if (tls_) tls_->outgoing().consume(tls_->outgoing().size());
+    client_->sent(client_->sendable());
     after_write();
 }
 

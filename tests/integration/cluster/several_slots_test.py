@@ -4,6 +4,7 @@ where one coordinates, also after that one was killed.
 
 usage: several_slots_test.py SERVER [TEST ...]
 """
+import socket
 import sys
 import threading
 import time
@@ -43,6 +44,14 @@ class AllCoordinate(EndingTestCase):
             pipe.sunionstore(f"stored:{number}", f"read:{number}")
             pipe.sadd(f"read:{number}", "late")
         self.assertEqual(pipe.execute(), [1] * 300)
+
+    def test_a_pipeline_runs_although_its_client_has_left(self):
+        for node in self.cluster.nodes:
+            with socket.create_connection(node.address) as connection:
+                connection.sendall(b"INCR abandoned\r\nPUBLISH news 1\r\n" * 20)
+        wait_for("all increments", lambda: self.clients[0].get("abandoned") == "60")
+        wait_for("the connections to end",
+                 lambda: all(b"cmd=publish" not in node.call("CLIENT", "LIST") for node in self.cluster.nodes))
 
     def test_what_other_slots_hold_is_read_as_it_was_acknowledged(self):
         for number in range(40):
