@@ -134,12 +134,12 @@ void ClusterFace::note_cluster_client() {
     node_.channels.note_cluster_client();
 }
 
-/// One worker sends all that a connection publishes, so that it stays in order.
-void ClusterFace::publish(const ClientState& from, ChannelKind kind, std::string_view channel,
+/// The first worker sends all messages of this node, and its keyspace events, so that they stay in order.
+void ClusterFace::publish(const ClientState& /*from*/, ChannelKind kind, std::string_view channel,
                           std::string_view message) {
     const std::lock_guard guard(node_.workers_mutex);
     if (node_.workers.empty()) return;
-    WorkerCore* const worker = node_.workers[from.id % node_.workers.size()];
+    WorkerCore* const worker = node_.workers.front();
     worker->host.post([worker, kind, channel = std::string(channel), message = std::string(message)] {
         coordinator_of(*worker).peers().metadata.publish({kind == ChannelKind::shard, channel, message});
     });

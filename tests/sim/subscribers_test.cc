@@ -149,6 +149,17 @@ TEST_F(SubscribersOfOnePort, ATransactionThatWritesWaitsUntilAllNodesCountIt) {
     }
 }
 
+TEST_F(SubscribersOfOnePort, AllNodesHearTheMessagesOfOneNodeInOrder) {
+    const auto listeners = on_each_node("SUBSCRIBE news");
+    const std::vector<Connection> publishers = {connect(0), connect(0)};
+    cluster_.run_for(10 * kMs);
+    for (size_t i = 0; i < 40; ++i) write(publishers[i % 2], {"PUBLISH news " + std::to_string(i)});
+    const std::string heard_locally = read(listeners[0]);
+    EXPECT_THAT(heard_locally, testing::HasSubstr(bulk("39")));
+    EXPECT_EQ(read(listeners[1]), heard_locally);
+    EXPECT_EQ(read(listeners[2]), heard_locally);
+}
+
 class SubscribersOfTwoPorts : public SubscribersFixture {
   protected:
     SubscribersOfTwoPorts() : SubscribersFixture(5, {"--cluster-client-port", "7000"}) {}
