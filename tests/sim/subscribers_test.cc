@@ -184,6 +184,20 @@ TEST_F(SubscribersOfTwoPorts, ThePortDecidesBetweenAllNodesAndOne) {
     EXPECT_EQ(ask(0, "PUBLISH news 1"), ":2\r\n");
 }
 
+TEST_F(SubscribersOfTwoPorts, FetchingTheSourceOfACopyInvalidatesNothing) {
+    const auto ring = core(0).topology()->ring;
+    const ShardSet& held = ring->owned(ring->owners(shard_of(key_slot("copy")))[0]);
+    std::string source = "s";
+    while (held[shard_of(key_slot(source))] && source.size() < 100) source += 's';
+    ASSERT_LT(source.size(), 100U);
+    const Connection client = connect(0);
+    ask(client, {"HELLO 3", "CLIENT TRACKING ON BCAST NOLOOP"});
+    for (int round = 0; round < 2; ++round) {
+        EXPECT_EQ(ask(client, {"APPEND " + source + " v"}), ":" + std::to_string(round + 1) + "\r\n");
+        EXPECT_EQ(ask(client, {"COPY " + source + " copy REPLACE"}), ":1\r\n");
+    }
+}
+
 class CachingClients : public ClusterModesFixture {
   protected:
     Connection caching(unsigned machine, const std::string& options) {

@@ -39,6 +39,19 @@ constexpr size_t kMostDrafts = 4;
 /// larger cells get byte patches.
 constexpr size_t kEditedFraction = 16, kMostEdited = 4096;
 
+/// A node that is neither a replica nor a fallback gets no writes of the key. It fetches a copy for each
+/// command, such as the source of a COPY, and the next fetch must not be reported as a change.
+void note_read_for_tracking(const RunningCommand& run, const KeyRef& key) {
+    ClusterCore& cluster = run.cells->cluster();
+    if (!cluster.changed_keys.wanted()) return;
+    const auto is_live_peer = [&](NodeId owner) {
+        const Peer* const peer = owner == cluster.self ? nullptr : run.topology->peer(owner);
+        return peer != nullptr && peer->liveness == Liveness::alive;
+    };
+    if (!std::ranges::all_of(run.topology->ring->owners(key.shard()), is_live_peer))
+        cluster.changed_keys.note_read(key.hash, run.now_ms);
+}
+
 }  // namespace
 
 bool answers_for(const Topology& topology, NodeId self, ShardId shard) {
@@ -148,7 +161,7 @@ void CellKeyspace::note_expiry(const KeyRef& key, const CellView& view) {
 }
 
 std::optional<Value> CellKeyspace::visible(const KeyRef& key) {
-    if (__builtin_expect(run_.news.any_wish(), 0)) run_.cells->cluster().changed_keys.note_read(key.hash, run_.now_ms);
+    if (__builtin_expect(run_.news.any_wish(), 0)) note_read_for_tracking(run_, key);
     const std::string_view bytes = bytes_of(key);
     if (bytes.empty()) return std::nullopt;
     prefetch_rest(bytes);
@@ -331,7 +344,7 @@ void CellKeyspace::add_decimal(std::string_view key, long double amount, std::st
 Siblings CellKeyspace::siblings(std::string_view key) {
     settle(key);
     Siblings found{std::string(kEmptyContext), {}, kNoExpiry};
-    run_.cells->cluster().changed_keys.note_read(ref(key).hash, run_.now_ms);
+    note_read_for_tracking(run_, ref(key));
     const std::string_view bytes = bytes_of(ref(key));
     if (bytes.empty()) return found;
     const auto view = CellView::parse(bytes);
