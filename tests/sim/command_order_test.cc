@@ -114,6 +114,7 @@ class CommandOrder : public ClusterModesFixture {
             {"BLMPOP 0 1 {t}1 LEFT", "RPUSH {t}1 job", "LLEN {t}1", ":0\r\n"},
             {"BLMOVE {t}1 {t}2 LEFT LEFT 0", "RPUSH {t}1 job", "LPOP {t}2", bulk("job")},
             {"BZPOPMIN {t}z 0", "ZADD {t}z 1 job", "MULTI\r\nZPOPMIN {t}z\r\nEXEC", "*0\r\n"},
+            {"XREAD BLOCK 0 STREAMS {t}log $", "XADD {t}log * f job", "DEL {t}log", ":1\r\n"},
             {"XREADGROUP GROUP g c BLOCK 0 STREAMS {t}s >", "XADD {t}s * f job",
              "XREADGROUP GROUP g d STREAMS {t}s >", "*-1\r\n"},
         };

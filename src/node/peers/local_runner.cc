@@ -7,6 +7,7 @@
 #include "cluster/wire/cell_name.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/entries/damaged_copy.h"
+#include "node/local/clients/key_waits.h"
 #include "node/local/dispatch/forward_accounting.h"
 #include "node/peers/local_replica.h"
 
@@ -145,8 +146,12 @@ void LocalRunner::check_pages(std::string_view key) {
 void LocalRunner::report_blocked(const ClientCore& client) {
     if (client.feeder == nullptr) return client.state->blocked.store(true);
     const ForwardSource& source = client.cluster.request.source;
-    if (std::string* const frame = links_.frame_of(source.link))
-        return append_message(*frame, ForwardReply{source.op, BusStatus::blocked, {}});
+    if (std::string* const frame = links_.frame_of(source.link)) {
+        PackedCommands resolved;
+        if (client.key_wait != nullptr && (client.key_wait->spec->flags & kWrite) == 0)
+            resolved.add(client.key_wait->words);
+        return append_message(*frame, ForwardReply{source.op, BusStatus::blocked, resolved.bytes()});
+    }
     for (const Lane& lane : lanes_)
         if (lane.executor.get() == client.feeder && lane.origin != nullptr &&
             lane.origin->client() != nullptr)

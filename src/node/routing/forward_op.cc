@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "bus/packed_words.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/key_waits.h"
 #include "node/routing/forwarder.h"
@@ -16,6 +17,16 @@ constexpr int kMostAttempts = 50;
 /// A write is finished if its reply doesn't follow its receipt within this time. Once a silent coordinator is
 /// suspected it gets fenced, and then it is too late.
 constexpr int64_t kFinishAfterMs = 100;
+
+/// Takes over a blocked XREAD with its `$` resolved, so that it misses no entry if it is sent again.
+void adopt_resolved_read(PackedCommands& command, std::string_view packed_words) {
+    const std::vector<std::string_view> words = decode_words(packed_words);
+    if (words.empty() || words.front() != command.name()) return;
+    PackedCommands resolved;
+    resolved.db = command.db;
+    resolved.add(words);
+    command = std::move(resolved);
+}
 
 }  // namespace
 
@@ -79,6 +90,7 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
             return false;
         case BusStatus::blocked:
             is_blocked_ = true;
+            adopt_resolved_read(request_.commands, reply.bytes);
             if (const ClientCore* const client = origin()) peers_.runner.report_blocked(*client);
             return false;
         case BusStatus::called:

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "base/text/ascii.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cluster_state/own_share.h"
 #include "keyspace/cluster_state/replica_disks.h"
@@ -42,6 +43,12 @@ bool names_several_keys(const CommandRules& rules, const RouteInput& in) {
     size_t keys = 0;
     rules.for_each_key(in, [&](std::string_view) { ++keys; });
     return keys > 1;
+}
+
+/// True for XREAD with BLOCK. A stream of that name only costs its reader a hop.
+bool is_blocking_read(const RouteInput& in) {
+    return may_wait_for_elements(in.spec()) &&
+           std::ranges::any_of(in.args, [](std::string_view word) { return word_is(word, "block"); });
 }
 
 /// WATCH and EXEC aren't relayed, since they belong to a session on this node.
@@ -193,12 +200,13 @@ bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
 ///   - any client caches: it could read the old value here after its invalidation, and need another one,
 ///   - replicas differed lately, as they do for a key that is written all the time: each read would run
 ///   twice,
+///   - it may block, since only the coordinator serves a waiter before the next write,
 ///   - it is a script, since no digests are compared for keys that a script doesn't declare,
 ///   - it reads several keys: read repair works key by key, so this copy may have a part of a transaction.
 bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, ShardId shard,
                               Consistency level) const {
     if (level == Consistency::one) return replicas.self_owns() && !replicas.self_yields();
-    if (peers_.cluster.changed_keys.wanted()) return false;
+    if (peers_.cluster.changed_keys.wanted() || is_blocking_read(in)) return false;
     const ClientCore& client = in.client;
     if (peers_.clock.now_ms() < client.cluster.forwards_reads_until_ms) return false;
     if ((in.spec().categories & (kCatList | kCatSortedSet | kCatStream | kCatKeyspace)) != 0 &&

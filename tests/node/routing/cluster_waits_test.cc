@@ -189,6 +189,17 @@ TEST_F(ClusterWaits, OneThatWasBlockedOutlivesItsCoordinator) {
     EXPECT_EQ(popping_->take(), "");
 }
 
+TEST_F(ClusterWaits, AStreamReaderKeepsItsPositionInAFailover) {
+    start_cluster({kB, kC, kD});
+    key_ = key_with_owners({kB, kC});
+    EXPECT_EQ(connect()("XREAD BLOCK 0 STREAMS " + key_ + " $"), "");
+    PackedCommands resolved;
+    resolved.add({"XREAD", "BLOCK", "0", "STREAMS", key_, "77-1"});
+    answer(kB, ForwardReply{sent_to(kB, BusKind::forward).at(0).op(), BusStatus::blocked, resolved.bytes()});
+    suspect_b();
+    EXPECT_THAT(sent_to(kC, BusKind::forward).at(0).body, testing::HasSubstr("77-1"));
+}
+
 TEST_F(ClusterWaits, OneThatWasCalledMayHaveBeenServedAndIsInDoubt) {
     const uint64_t op = pop_at_b();
     answer(kB, ForwardReply{op, BusStatus::blocked, {}});

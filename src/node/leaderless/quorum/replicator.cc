@@ -95,8 +95,11 @@ void Replicator::ran(ClientCore& client, const Prepared& command, Args args, con
     const bool has_read_quorum = std::exchange(client.cluster.attempt.joined, false);
     if (run.changes.empty()) {
         if (FirstRead* const first = client.cluster.request.first_read.get();
-            has_read_quorum && first != nullptr)
+            has_read_quorum && first != nullptr) {
             first->was_current = first->merges == merges_in_shards_of(run.known, peers_.cluster);
+            // The first reply stands, so an XREAD whose entries were deleted since must not wait for others.
+            if (first->was_current && client.key_wait != nullptr) client.state->block.deadline_ms = 1;
+        }
         // A leader's command has become an entry already, or needs no other copy.
         if (!has_read_quorum && !client.cluster.entry.is_set())
             check_read(client, *command.spec, args, reply);

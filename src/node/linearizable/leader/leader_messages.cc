@@ -2,6 +2,7 @@
 
 #include "base/bytes/byte_reader.h"
 #include "bus/bus_message.h"
+#include "bus/packed_words.h"
 
 namespace torc {
 namespace {
@@ -49,17 +50,6 @@ void put_options(Buffer& to, const CommandOptions& options) {
     put_integer<uint8_t>(to, options.db);
     if (options.awaited_entry) put_integer(to, *options.awaited_entry);
     if (options.user) put_word(to, *options.user);
-}
-
-std::string_view take_word(ByteReader& in) {
-    return in.bytes(in.fixed<uint32_t>());
-}
-
-void take_words(ByteReader& in, std::vector<std::string_view>& words) {
-    const size_t count = in.fixed<uint32_t>();
-    if (count == 0 || count > in.left() / sizeof(uint32_t)) return in.fail();
-    words.resize(count);
-    for (std::string_view& word : words) word = take_word(in);
 }
 
 AttemptBegin take_begin(ByteReader& in) {
@@ -189,14 +179,6 @@ std::optional<LeaderReply> decode_leader_reply(std::string_view message) {
     reply.bytes = in.bytes(in.left());
     const bool is_known = reply.type >= ReplyType::done && reply.type <= ReplyType::trace;
     return in.ok() && is_known ? std::optional(reply) : std::nullopt;
-}
-
-std::vector<std::string_view> decode_words(std::string_view bytes) {
-    ByteReader in(bytes);
-    std::vector<std::string_view> words;
-    take_words(in, words);
-    if (!in.ok() || !in.at_end()) words.clear();
-    return words;
 }
 
 }  // namespace torc

@@ -124,7 +124,5 @@ struct LeaderReply {
 
 void append_message(std::string& frame, const LeaderReply& reply);
 std::optional<LeaderReply> decode_leader_reply(std::string_view message);
-/// The words of ReplyType::blocked. Empty if they are malformed.
-std::vector<std::string_view> decode_words(std::string_view bytes);
 
 }  // namespace torc

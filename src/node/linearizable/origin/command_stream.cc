@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "bus/packed_words.h"
 #include "cluster/wire/slots.h"
 #include "commands/command_table.h"
 #include "node/local/clients/key_waits.h"
