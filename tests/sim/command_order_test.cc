@@ -142,6 +142,13 @@ class CommandOrder : public ClusterModesFixture {
             cluster_.run_for(30 * kMs);
         }
     }
+    void expect_unblocked_client_to_take_nothing(unsigned machine) {
+        const Connection waiter = block(machine, "CLIENT ID\r\nBLPOP {t}u 0");
+        const std::string id = std::to_string(std::stoull(waiter.received->substr(1)));
+        EXPECT_EQ(pipeline(machine, {"CLIENT UNBLOCK " + id, "RPUSH {t}u job", "LPOP {t}u"}),
+                  ":1\r\n:1\r\n" + bulk("job"));
+        EXPECT_TRUE(receives(waiter, "*-1\r\n"));
+    }
     void expect_arrival_order() {
         const Connection first = block(b_, "BLPOP {t}x 0"), second = block(a_, "BLPOP {t}x {t}y 0"),
                          third = block(c_, "BLPOP {t}y 0");
@@ -191,6 +198,7 @@ TEST_P(CommandOrder, IsThatOfOneServer) {
         for (const unsigned pushing : {a_, b_, c_}) expect_waiter_first(waiting, pushing);
     expect_pusher_not_to_see_reserved_element();
     expect_arrival_order();
+    for (const unsigned machine : {a_, b_}) expect_unblocked_client_to_take_nothing(machine);
     expect_idle_consumers_not_to_throttle_pushes();
     expect_absent_waiters_to_pass_their_turn_on();
 }

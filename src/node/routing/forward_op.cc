@@ -73,6 +73,7 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
     if (from != target_) return false;
     switch (reply.status) {
         case BusStatus::done:
+            if (!request_.write && end_if_unblocked()) return true;  // XREAD is served without a call
             if (request_.maybe_applied && reply.bytes.starts_with('-'))
                 fail("");
             else

@@ -189,8 +189,11 @@ BusExecutor::Sink Forwarder::sink_of_waiting(ForwardedRequest&& waiting) {
         ClientCore* const client = request->client();
         const bool is_relayed = client != nullptr && client->feeder != nullptr;
         if (reply != kCalledReply || is_relayed) return request->done(reply);
-        if (client != nullptr && !client->port.peer_left()) return send(std::move(*request));
+        const int unblock = client == nullptr ? 0 : client->state->unblock.load();
+        if (client != nullptr && unblock == 0 && !client->port.peer_left()) return send(std::move(*request));
         peers_.runner.end_waits_later(request->session);
+        if (unblock == 1) request->done(request->resp3 ? "_\r\n" : "*-1\r\n");
+        if (unblock == 2) request->done(fmt::format("-{}\r\n", kUnblocked));
     };
 }
 

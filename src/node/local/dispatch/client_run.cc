@@ -282,7 +282,10 @@ void ClientCore::resume() {
         }
         return;
     }
-    if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) return retry_key_wait();
+    if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) {
+        if (state->unblock == 0) return retry_key_wait();
+        pass_call_on(worker, std::exchange(key_wait, nullptr));
+    }
     const bool is_blocked_elsewhere = cluster.waits_elsewhere || (state->blocked && pause != Pause::block);
     const int unblock = is_blocked_elsewhere ? 0 : state->unblock.exchange(0);  // see ForwardOp
     if (unblock != 0 && pause == Pause::block) {
@@ -332,6 +335,7 @@ void ClientCore::finish_key_wait() {
     const std::shared_ptr<KeyWait> wait = std::exchange(key_wait, nullptr);
     state->block = Block{};
     state->blocked = false;
+    state->unblock = 0;
     pause = Pause::none;
     ++unmarked_replies;
     output.append(wait->reply);
@@ -383,6 +387,10 @@ bool ClientCore::awaits_elements() const {
 }
 
 void ClientCore::finish_block(bool timed_out, bool with_error) {
+    if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::ended) {  // by CLIENT UNBLOCK
+        key_wait = nullptr;
+        with_error |= state->unblock.exchange(0) == 2;
+    }
     if (key_wait != nullptr) {
         if (!key_wait->take(KeyWait::State::ended)) {
             // Just being served by another thread, or called: resume() goes on with it, or this is tried again.

@@ -35,6 +35,19 @@ TEST_F(ClientRegistryTest, UnblockMayEndAWaitWithAnError) {
     EXPECT_EQ(waiting("PING"), "+PONG\r\n");
 }
 
+TEST_F(ClientRegistryTest, UnblockAndPushTakeEffectInTheirOrder) {
+    start();
+    Connection& waiting = connect();
+    Connection& other = connect();
+    const std::string unblock = "CLIENT UNBLOCK " + id_of(waiting);
+    EXPECT_EQ(waiting("BLPOP a 0"), "");
+    EXPECT_EQ(other("RPUSH a x\r\n" + unblock), ":1\r\n:0\r\n");
+    EXPECT_EQ(waiting.take(), "*2\r\n$1\r\na\r\n$1\r\nx\r\n");
+    EXPECT_EQ(waiting("BLPOP a 0"), "");
+    EXPECT_EQ(other(unblock + "\r\nRPUSH a x\r\nLLEN a"), ":1\r\n:1\r\n:1\r\n");
+    EXPECT_EQ(waiting.take(), "*-1\r\n");
+}
+
 TEST_F(ClientRegistryTest, KillClosesOthersAndTheAskerHearsOfItsOwnEnd) {
     start();
     Connection& victim = connect();
