@@ -34,6 +34,8 @@ class AutoSwitch : public SimClusterFixture {
 
 TEST_F(AutoSwitch, ScriptsOfAllNodesAndThreadsRunOnce) {
     const std::string declared = keys_of({1}, 1).front(), undeclared = keys_of({2}, 1).front();
+    const Reply monitor = send(1, 1, "MONITOR");
+    cluster_.run_for(10 * kMs);
     std::vector<Reply> replies;
     for (unsigned i = 0; i < 6; ++i)
         replies.push_back(send(i % 3, 1 + i / 3, count_both(declared, undeclared)));
@@ -43,6 +45,10 @@ TEST_F(AutoSwitch, ScriptsOfAllNodesAndThreadsRunOnce) {
     EXPECT_THAT(counts,
                 testing::UnorderedElementsAre(":1\r\n", ":2\r\n", ":3\r\n", ":4\r\n", ":5\r\n", ":6\r\n"));
     EXPECT_EQ(call(0, "GET " + declared), "$1\r\n6\r\n");
+    EXPECT_EQ(std::ranges::count(*monitor, '\n'), 7) << *monitor;  // OK, and three lines for each script
+    EXPECT_THAT(call(1, "INFO commandstats", 10 * kMs), testing::HasSubstr("cmdstat_incr:calls=4,"));
+    EXPECT_THAT(call(coming(), "INFO commandstats", 10 * kMs),
+                testing::Not(testing::HasSubstr("cmdstat_ping")));
 }
 
 TEST_F(AutoSwitch, NoKeylessCommandLeavesAScriptHalfDone) {

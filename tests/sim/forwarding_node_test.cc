@@ -121,6 +121,16 @@ class ForwardingNode : public ClusterModesFixture {
         EXPECT_EQ(ask(machine, "CLIENT UNBLOCK " + id), ":0\r\n");
     }
 
+    void expect_a_woken_command_to_count_once() {
+        const Connection waiter = connect(a_), monitor = connect(a_);
+        ask(monitor, {"CONFIG RESETSTAT", "MONITOR"});
+        EXPECT_EQ(ask(waiter, {"BLPOP {t}woken 0"}), "");
+        ask(b_, "RPUSH {t}woken job");
+        EXPECT_THAT(read(waiter), testing::EndsWith(bulk("job")));
+        EXPECT_THAT(*monitor.received, testing::AllOf(has("BLPOP"), testing::Not(has("BLPOP.*BLPOP"))));
+        EXPECT_THAT(ask(a_, "INFO commandstats"), has("cmdstat_blpop:calls=1,"));
+    }
+
     void expect_a_replica_to_count_its_changes() {
         const auto unsaved = [this] {
             const std::string info = ask(b_, "INFO persistence"), field = "rdb_changes_since_last_save:";
@@ -142,6 +152,7 @@ TEST_P(ForwardingNode, AnswersForItsOwnClients) {
     expect_evalsha_to_stay_evalsha();
     expect_remote_refusals_to_count_as_rejected();
     for (const unsigned machine : {a_, b_}) expect_a_wait_to_be_unblocked(machine);
+    expect_a_woken_command_to_count_once();
     expect_a_replica_to_count_its_changes();
     EXPECT_THAT(ask(b_, "SCRIPT KILL"), testing::StartsWith("-NOTBUSY"));
 }

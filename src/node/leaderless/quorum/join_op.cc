@@ -317,8 +317,10 @@ void JoinOp::heal(std::vector<std::string> words) {
 
 /// A command of the node's own, and then the next step.
 void JoinOp::run(const CommandSpec* spec, const std::vector<std::string>& words) {
+    BusExecutor::Settings settings;
+    if (spec == nullptr) settings.trace.flags = kTraced;  // no client has sent it
     // The op may be gone, by its deadline, when it comes back.
-    peers_.runner.run(spec, words, {}, [peers = &peers_, op = number, this](std::string_view reply) {
+    peers_.runner.run(spec, words, settings, [peers = &peers_, op = number, this](std::string_view reply) {
         if (!peers->ops.has(op)) return;
         if (reply.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
         if (is_disk_error(reply)) return end_for_disk_fault();

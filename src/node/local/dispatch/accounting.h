@@ -29,6 +29,7 @@ namespace torc {
 struct Timing {
     uint64_t start;
     bool is_inner = false;  // a transaction or script runs the command
+    bool is_woken = false;  // the command was counted when it began to wait
 };
 
 /// Counts a command that a client of this node sent and that was not refused, wherever it runs.
@@ -123,8 +124,12 @@ inline void note_latency_spike(WorkerCore& worker, const CommandSpec& spec, int6
     const uint64_t ns = Stopwatch::to_ns(end - timing.start);
     const bool has_failed = client.reply.errors() != errors_before;
     if (__builtin_expect(client.trace == nullptr, 1)) {
-        worker.stats.called(spec, ns, live.latency_tracking.load(std::memory_order_relaxed));
-        count_processed(worker, client);
+        if (__builtin_expect(timing.is_woken, 0)) {
+            worker.stats.took(spec, ns, false);
+        } else {
+            worker.stats.called(spec, ns, live.latency_tracking.load(std::memory_order_relaxed));
+            count_processed(worker, client);
+        }
         if (__builtin_expect(has_failed, 0))
             count_failure(worker, spec, client.output.view().substr(reply_mark));
     } else if (const uint64_t traced_ns = worker.node.environment.traces_have_times ? ns : 0;
@@ -155,6 +160,7 @@ inline void show_to_monitors(WorkerCore& worker, const ClientCore& client, const
                              std::string_view source = {}) {
     if (__builtin_expect(!worker.node.monitors.any(), 1) || client.trace != nullptr || !is_monitored(spec))
         return;
+    if (client.waits_until) return;  // it was shown when it began to wait
     worker.node.monitors.feed(worker.node.environment.clock.wall_us(), client.state->db,
                               source.empty() ? client.state->address : source, ShownWords(spec, args));
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/check.h"
@@ -358,7 +359,8 @@ template <bool kShort>
     const CommandSpec& spec = *command.spec;
     RunningCommand& run = worker.run;
     TORC_CHECK(kShort || worker.scripting == nullptr);
-    const Timing timing{kShort ? worker.short_path.ticks : Stopwatch::ticks()};
+    const Timing timing{kShort ? worker.short_path.ticks : Stopwatch::ticks(), false,
+                        !kShort && client.waits_until.has_value()};
     bool other_dbs = false;
     if (__builtin_expect(!lock_keys(worker, client, command, args, other_dbs), 0))
         return park(worker, client, command);
@@ -406,7 +408,12 @@ template <bool kShort>
     else
         run.store.begin(worker.batch, worker.now_ms);
     const bool walks = !kShort && (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kRunsCommands)) != 0;
-    if (__builtin_expect(walks, 0)) begin_walk(worker, client, spec);
+    std::unique_ptr<HeldAccounting> held;
+    if (__builtin_expect(walks, 0)) {
+        begin_walk(worker, client, spec);
+        if (run.cells != nullptr && run.cells->undo.is_recording() && client.feeder == nullptr)
+            held = std::make_unique<HeldAccounting>(client, spec, args);
+    }
     if (!kShort && (spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, client, spec, args);
     const unsigned db = client.state->db.load(std::memory_order_relaxed);
     try {
@@ -417,7 +424,10 @@ template <bool kShort>
     } catch (const ScriptRunsAgain&) {
         return retry_script(worker, client, command, mark, db);
     }
-    if (__builtin_expect(walks, 0) && worker.coordinator != nullptr) keep_script(worker, client);
+    if (__builtin_expect(walks, 0) && worker.coordinator != nullptr) {
+        keep_script(worker, client);
+        if (held != nullptr) std::exchange(held, nullptr)->keep();
+    }
     const Lsn appended = commit(worker, client, command);
     const Lsn seen = publish_changes<kShort>(worker, client, command, args, appended);
 

@@ -2,6 +2,8 @@
 
 #include <memory>
 #include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "commands/acl/access_rules.h"
@@ -38,7 +40,7 @@ void count_failures(WorkerCore& worker, const TraceRecord& record) {
     if (!record.words.back().empty()) worker.node.error_stats.count(record.words.back(), record.number);
 }
 
-void enter(WorkerCore& worker, ClientState& client, ForwardedCommand& command, const TraceRecord& record) {
+void enter(WorkerCore& worker, ClientState& client, const TraceRecord& record) {
     using Kind = TraceRecord::Kind;
     NodeCore& node = worker.node;
     switch (record.kind) {
@@ -60,8 +62,6 @@ void enter(WorkerCore& worker, ClientState& client, ForwardedCommand& command, c
                 node, client, {static_cast<Denial::Reason>(record.number), std::string(record.words.front())},
                 "lua");
         case Kind::refusal:
-            command.refusal = record.words.front();
-            return;
         case Kind::read:
             return;
     }
@@ -97,9 +97,10 @@ TraceRoute trace_route_of(const ClientCore& client) {
 
 void account_routed(ClientCore& client, const CommandSpec& spec, Args args) {
     WorkerCore& worker = client.worker;
-    count_processed(worker, client);
     const bool is_pending = client.replies->attach(
         client.cluster.routed_reply, std::make_unique<ForwardedCommand>(spec, ShownWords(spec, args)));
+    if (client.waits_until) return;  // it was counted when it began to wait on this node
+    count_processed(worker, client);
     if (!is_pending || forward_accounting_cc::is_counted_early(spec)) worker.stats.called(spec, 0, false);
     if (is_pending && spec.spread == Spread::wait) client.state->blocked = true;
     if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
@@ -114,11 +115,37 @@ void account_trace(ClientCore& client, uint64_t number, std::string_view bytes) 
     command->ns += trace->totals.ns;
     KeyspaceCounters::add(client.worker.counters.hits, trace->totals.hits);
     KeyspaceCounters::add(client.worker.counters.misses, trace->totals.misses);
-    for (const TraceRecord& record : trace->records)
-        forward_accounting_cc::enter(client.worker, *client.state, *command, record);
+    for (const TraceRecord& record : trace->records) {
+        if (record.kind == TraceRecord::Kind::refusal) command->refusal = record.words.front();
+        forward_accounting_cc::enter(client.worker, *client.state, record);
+    }
     if (const TrackingChoice& tracking = client.state->tracking; tracking.on && !tracking.broadcasts)
         forward_accounting_cc::invalidate_undeclared_reads(client, *trace,
                                                            bytes.size() < CommandTrace::kMaxRecordBytes);
+}
+
+HeldAccounting::HeldAccounting(ClientCore& client, const CommandSpec& spec, Args args)
+    : client_(client),
+      trace_{trace_route_of(client), {}},
+      usual_lookups_(std::exchange(client.worker.run.lookups, &lookups_)) {
+    client.trace = &trace_;
+    if ((spec.flags & kMonitorAfter) == 0) show_inner_command(client.worker, client, spec, args, {});
+}
+
+HeldAccounting::~HeldAccounting() {
+    client_.trace = nullptr;
+    client_.worker.run.lookups = usual_lookups_;
+}
+
+void HeldAccounting::keep() const {
+    WorkerCore& worker = client_.worker;
+    KeyspaceCounters::add(worker.counters.hits, lookups_.hits.load(std::memory_order_relaxed));
+    KeyspaceCounters::add(worker.counters.misses, lookups_.misses.load(std::memory_order_relaxed));
+    std::string bytes;
+    trace_.contents.encode(bytes);
+    if (const std::optional<DecodedTrace> trace = decode_trace(bytes))
+        for (const TraceRecord& record : trace->records)
+            forward_accounting_cc::enter(worker, *client_.state, record);
 }
 
 void account_abandoned(ClientCore& client, const ForwardedCommand& command) {

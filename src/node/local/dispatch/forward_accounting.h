@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "keyspace/keyspace.h"
 #include "node/local/clients/client_core.h"
 
 namespace torc {
@@ -19,5 +20,24 @@ TraceRoute trace_route_of(const ClientCore& client);
 void account_routed(ClientCore& client, const CommandSpec& spec, Args args);
 /// Enters a trace of the command that has this reply number. Ignores a malformed trace.
 void account_trace(ClientCore& client, uint64_t number, std::string_view bytes);
+
+/// While it exists, it traces a local client's script or transaction that may be taken back (script_retry.h).
+/// Without keep(), statistics and monitors learn nothing of the attempt.
+class HeldAccounting {
+  public:
+    HeldAccounting(ClientCore& client, const CommandSpec& spec, Args args);
+    ~HeldAccounting();
+    HeldAccounting(const HeldAccounting&) = delete;
+    HeldAccounting& operator=(const HeldAccounting&) = delete;
+
+    /// Enters the trace. Call it at most once.
+    void keep() const;
+
+  private:
+    ClientCore& client_;
+    RoutedTrace trace_;
+    KeyspaceCounters lookups_;
+    KeyspaceCounters* const usual_lookups_;
+};
 
 }  // namespace torc
