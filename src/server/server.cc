@@ -51,6 +51,8 @@ constexpr std::chrono::seconds kDoorsPatience{2};
 /// Who comes while little data loads waits for it, and isn't told of it (-LOADING).
 constexpr int64_t kShortLoadNs = 300'000'000;
 constexpr std::chrono::milliseconds kShortLoadWait{1};
+/// This covers TcpBusDialer::kClosedPortWait, the founding, and two handshakes.
+constexpr int64_t kRecallWaitNs = 250'000'000;
 /// Where the bus port is unless `cluster-port` says otherwise, as with Redis Cluster.
 constexpr int kBusPortOffset = 10000;
 
@@ -192,6 +194,17 @@ void Server::say_ready() {
     service_manager_.tell("STATUS=Ready to accept connections\nREADY=1");
 }
 
+/// A new node without seeds may be a member that has lost its directory. Clients wait in the listen queue
+/// while its former peers get a chance to recall it.
+bool Server::awaits_recall() {
+    if (!control_loop_ || node_->loading() || !node_->parts().cluster_data_is_new ||
+        !config_.text("cluster-seeds").empty())
+        return false;
+    const int64_t now_ns = system_clock().monotonic_ns();
+    if (recall_wait_ends_ns_ == 0) recall_wait_ends_ns_ = now_ns + kRecallWaitNs;
+    return now_ns < recall_wait_ends_ns_;
+}
+
 /// Looks again and again until clients may come in. What the node waits for has an end of its own.
 void Server::await_doors() {
     if (!doors_open_ && node_->serves_clients()) {
@@ -204,7 +217,7 @@ void Server::await_doors() {
     }
     const bool may_load_soon = node_->loading() && !load_failed_ &&
                                system_clock().monotonic_ns() - load_began_ns_ < kShortLoadNs;
-    if (doors_open_ && !may_load_soon) {
+    if (doors_open_ && !may_load_soon && !awaits_recall()) {
         listener_->start();
         cluster_listener_->start();
         if (sentinel_loop_) sentinel_loop_->start();

@@ -69,6 +69,7 @@ class Server {
     Result<void> move_doors(std::string_view complaint);
     Result<void> move_listeners();
     void await_doors();
+    bool awaits_recall();
     void say_ready();
     Result<void> watch_directives();
     /// Lowers maxclients if need be. Returns how many table files may stay open.
@@ -104,6 +105,7 @@ class Server {
     std::unique_ptr<SentinelLoop> sentinel_loop_;  // null without sentinel-port
     std::unique_ptr<PidFile> pid_file_;
     int64_t load_began_ns_ = 0;
+    int64_t recall_wait_ends_ns_ = 0;  // 0: the wait hasn't begun
     std::atomic<bool> load_failed_{false};
     bool failed_ = false;  // to listen
 };

@@ -89,6 +89,22 @@ TEST_P(EmptyNode, IsRecalledIfItHasNoSeeds) {
     EXPECT_EQ(ask(0, "GET {t}stays"), bulk("old"));
 }
 
+TEST_P(EmptyNode, SetsAsideFirstWritesThatCannotMerge) {
+    if (!GetParam().is_linearizable) {
+        ASSERT_EQ(ask(0, "SWAPDB 8 9"), "+OK\r\n");
+    }
+    isolate(0);
+    restart_on(0, "/empty");
+    cluster_.run_for(4 * kS);
+    ASSERT_EQ(ask(0, "SET {t}stays new NX"), "+OK\r\n");
+    cluster_.net.heal();
+    ASSERT_TRUE(await([&] { return ring(0).cluster_id == 0; }));
+    ASSERT_EQ(await_exit(0), kRestartExitCode);
+    restart_on(0, "/empty");
+    await_whole_ring();
+    EXPECT_EQ(ask(0, "GET {t}stays"), bulk("old"));
+}
+
 TEST_P(EmptyNode, IsReplacedInTurnWhenTheOldDirectoryReturns) {
     restart_on(1, "/empty");
     await_whole_ring();

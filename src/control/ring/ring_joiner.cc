@@ -25,6 +25,9 @@ constexpr size_t kMaxMeetings = 256;
 constexpr uint16_t kBusVersionSuccession = 10;
 /// For this long, an empty founder's new keys are taken for writes that were meant for its former cluster.
 constexpr int64_t kRecallWithKeysMs = 30'000;
+/// A recalled founder gets this long to learn and save the members' addresses, so that it doesn't found
+/// again.
+constexpr int64_t kSetAsideAfterMs = 1500;
 
 /// Can a node whose address shows as `shown` be the one that is to be met at `host`? An address is compared,
 /// a name may be anybody's.
@@ -369,7 +372,7 @@ void RingJoiner::seek_ring() {
     // Another member may not know the reason for a refusal, and would begin a move that is aborted again.
     if (state_.now_ms() - refused_at_ms_ < kRefusalLastsMs && std::ranges::count(asked, refused_by_) != 0)
         to = refused_by_;
-    ask_to_join(to);
+    if (set_aside_at_ms_ == 0) ask_to_join(to);
 }
 
 void RingJoiner::ask_to_join(NodeId to) {
@@ -421,13 +424,15 @@ void RingJoiner::recall_founders() {
 void RingJoiner::on_recall(NodeId from, uint64_t their_cluster, uint64_t bus_port,
                            const AdmissionTerms& theirs) {
     const RingState& ring = state_.ring();
-    if (ring.cluster_id == 0 || ring.cluster_id == their_cluster || bus_port != state_.settings.bus.port)
-        return;
+    if (ring.cluster_id == their_cluster || bus_port != state_.settings.bus.port) return;
     // Other keys, such as those of a backup, may have been deleted in that cluster.
     const AdmissionTerms ours = terms_for(from);
     const bool is_new = !ours.has_own_keys || state_.now_ms() < recall_with_keys_until_ms_;
-    if (ring.members.size() == 1 && is_new && keys_can_merge(ours, theirs))
-        return leave_ring_for(from, their_cluster);
+    // The keys are checked without a ring too, because a write may have raced with the first recall.
+    if (ring.members.size() <= 1 && is_new && !keys_can_merge(ours, theirs) && set_aside_at_ms_ == 0)
+        set_aside_at_ms_ = state_.now_ms() + kSetAsideAfterMs;
+    if (ring.cluster_id == 0) return;
+    if (ring.members.size() == 1 && is_new) return leave_ring_for(from, their_cluster);
     state_.keeper.note_once(
         fmt::format("This node has the address of a member of cluster {:016x}, but serves a cluster of its "
                     "own. To replace that "
@@ -437,6 +442,10 @@ void RingJoiner::on_recall(NodeId from, uint64_t their_cluster, uint64_t bus_por
 
 /// A node that was removed by force may hold the writes of a whole side of a partition, so it is left alone.
 void RingJoiner::check_displacement() {
+    if (set_aside_at_ms_ != 0) {
+        is_displaced_ = state_.now_ms() >= set_aside_at_ms_;
+        return;
+    }
     const RingState& ring = state_.ring();
     const bool has_left =
         ring.member(cluster_.self) == nullptr && !std::ranges::binary_search(ring.barred, cluster_.self);
@@ -453,6 +462,7 @@ void RingJoiner::meet(const Endpoint& bus) {
 }
 
 void RingJoiner::on_link_up(const BusLink& link) {
+    if (link.dialled() && !state_.links.is_kept(link.peer())) recall_founders();
     const auto meeting = std::ranges::find_if(meetings_, [&](const Meeting& m) {
         return m.peer == 0 && may_be_reached_at(link.peer_host(), m.bus.host);
     });

@@ -30,8 +30,8 @@ class RingJoiner {
     /// Gives the ring up, and returns true, if the ring that was just adopted has aborted this node's join.
     bool restart_aborted_join();
 
-    /// True if this node has left the ring, and could replace the member whose address it has if it were
-    /// empty.
+    /// True if this node has left the ring or was recalled, and could replace the member whose address it
+    /// has if it were empty.
     bool is_displaced() const { return is_displaced_; }
 
     /// Call it at the start. A node founds a cluster if it has no ring and nobody to ask for one.
@@ -81,6 +81,7 @@ class RingJoiner {
     int64_t refused_at_ms_ = 0;
     int64_t next_seek_ms_ = 0;
     int64_t recall_with_keys_until_ms_ = 0;
+    int64_t set_aside_at_ms_ = 0;  // 0 unless this node was recalled with keys that can't merge
     std::atomic<bool> is_displaced_{false};
 };
 

@@ -112,6 +112,10 @@ void TcpBusDialer::on_attempt(Target& target, BusGreeting::Outcome outcome) {
     target.greeting = nullptr;
     if (outcome.connection) return take(std::move(*outcome.connection));
     say_failed(target, outcome.failure);
+    if (lane_ == kControlLane && outcome.is_port_closed) {
+        target.backoff.reset();
+        return retry_after(target, kClosedPortWait);
+    }
     // The member may have lost its directory, and founded a cluster of its own.
     if (lane_ == kControlLane && outcome.stranger != 0 && !targets_.contains(outcome.stranger) &&
         links_.dialled_to(outcome.stranger) == nullptr)
@@ -169,8 +173,12 @@ void TcpBusDialer::on_link_down(TcpBusLink& link) {
 }
 
 void TcpBusDialer::retry_later(Target& target) {
+    retry_after(target, target.backoff.next());
+}
+
+void TcpBusDialer::retry_after(Target& target, Backoff::Time wait) {
     if (stopped_) return;
-    target.retry.expires_after(target.backoff.next());
+    target.retry.expires_after(wait);
     target.retry.async_wait([this, peer = target.peer](const IoError& error) {
         if (error) return;
         links_.loop().enter_turn();

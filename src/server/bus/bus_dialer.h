@@ -23,6 +23,9 @@ class TcpBusDialer final : public BusDialer {
   public:
     static constexpr Backoff::Time kFirstWait{50};
     static constexpr Backoff::Time kLongestWait{2000};
+    /// The control lane dials a closed port this often, to recall a member that restarts empty and without
+    /// seeds before it accepts clients.
+    static constexpr Backoff::Time kClosedPortWait{100};
     /// Addresses that dial() is busy with at once; further ones are not dialled.
     static constexpr size_t kMaxContacts = 64;
 
@@ -50,6 +53,7 @@ class TcpBusDialer final : public BusDialer {
     void on_attempt(Target& target, BusGreeting::Outcome outcome);
     void on_contact(Contact& contact, BusGreeting::Outcome outcome);
     void retry_later(Target& target);
+    void retry_after(Target& target, Backoff::Time wait);
     void say_failed(Target& target, const std::string& failure);
     void take(BusConnection connection);
 

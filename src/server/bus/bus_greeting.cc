@@ -132,7 +132,10 @@ void BusGreeting::connect() {
                               IoError ignored;
                               self->socket_.close(ignored);
                               if (!self->addresses_.empty()) return self->connect();
-                              self->fail(why_unconnected(error));
+                              Outcome outcome;
+                              outcome.failure = why_unconnected(error);
+                              outcome.is_port_closed = error == asio::error::connection_refused;
+                              self->finish(std::move(outcome));
                           });
 }
 

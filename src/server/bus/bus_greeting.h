@@ -52,6 +52,7 @@ class BusGreeting : public std::enable_shared_from_this<BusGreeting> {
         std::string failure;  // when there is none: why
         BusRefusal refusal = BusRefusal::none;
         NodeId stranger = 0;  // a node of another cluster that answered instead of the expected one
+        bool is_port_closed = false;  // the machine has refused the connection
     };
     /// Called once, from a handler, inside a turn; not after cancel().
     using Done = std::function<void(Outcome)>;

@@ -5,6 +5,7 @@
 """
 import shutil
 import sys
+import time
 import unittest
 
 from harness.cases import ServersCase
@@ -41,6 +42,14 @@ class LostDirectory(ServersCase):
         self.restart(self.founder)
         self.third.kill()
         self.assertEqual(insist(self.founder, "quorum", "GET", "stays"), b"old")
+
+    def test_an_empty_founder_waits_for_a_recall(self):
+        self.founder.kill()
+        shutil.rmtree(self.founder.directory)
+        began = time.monotonic()
+        self.founder.start()
+        wait_for("it answers", lambda: self.founder.call("PING"), ignoring=(Gone, ErrorReply))
+        self.assertGreaterEqual(time.monotonic() - began, 0.25)
 
     def test_a_snapshot_from_before_a_purge(self):
         self.third.kill()

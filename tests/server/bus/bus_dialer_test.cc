@@ -155,7 +155,10 @@ TEST(BusDialer, WhereNobodyListensTheFailureSaysWhatToLookAt) {
     std::string failure;
     const auto greeting = BusGreeting::call(
         loop, {"127.0.0.1", port}, 2, kControlLane, [] { return BusIdentity{1, 7, ""}; },
-        [&](BusGreeting::Outcome outcome) { failure = outcome.failure; });
+        [&](BusGreeting::Outcome outcome) {
+            EXPECT_TRUE(outcome.is_port_closed);
+            failure = outcome.failure;
+        });
     EXPECT_TRUE(loop.turn_until([&] { return !failure.empty(); }));
     EXPECT_EQ(failure, "connecting: Connection refused. Is that node up, and is this its bus port?");
 }

@@ -49,7 +49,8 @@ void SelfReplacement::step(bool is_outdated) {
     track_own_keys();
     ReapingRounds& rounds = *node_.cluster->rounds;
     if (rounds.is_refilling() && are_all_members_in_sync(*node_.cluster)) rounds.set_refilling(false);
-    if (node_.control->is_displaced()) return restart("belongs to a node that was replaced");
+    if (node_.control->is_displaced())
+        return restart("belongs to a node that was replaced or has founded a second cluster");
     if (!is_outdated) return chosen_at_ms_.reset();
     const int64_t now_ms = node_.environment.clock.monotonic_ns() / 1'000'000;
     if (!chosen_at_ms_) {

@@ -1,7 +1,8 @@
 // Restarts a node empty and under a new id (former_self.h) when the cluster can't use its directory:
 //
 //   - it is below the minimum GC epoch under `early-reaping auto`, and no other replica of its shards is;
-//   - it was replaced, and runs at the address of a member that is down.
+//   - it was replaced, and runs at the address of a member that is down;
+//   - it has just founded a cluster at a member's address, and its first keys can't merge.
 //
 // The new node then takes the place at its address (control/ring/succession.h). If the other members can't
 // refill an outdated node, it keeps its data and serves, since that data may be all that is left.
