@@ -30,7 +30,12 @@ void add_member(Survey& survey, const ReplyTree& share, const ReplyTree& members
     node.address = short_text_of(member["client"]);
     node.datacenter = short_text_of(member["datacenter"]);
     if (member["state"].text == "suspect") node.failure = "is not responding";
-    if (member["state"].text != "alive") return;
+    if (member["state"].text != "alive") {
+        node.has_successor = std::ranges::any_of(members.items, [&](const ReplyTree& other) {
+            return other["state"].text == "alive" && other["client"].text == member["client"].text;
+        });
+        return;
+    }
     if (!member["clock-offset-ms"].is_null)
         node.clock_offset_ms = static_cast<double>(member["clock-offset-ms"].number());
     if (is_first) return;

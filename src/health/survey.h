@@ -25,6 +25,7 @@ struct SurveyedNode {
 
     std::string id, address, datacenter;
     bool holds_keys = true;
+    bool has_successor = false;  // a live node with another id has its address
     std::optional<double> clock_offset_ms;
     Contact contact = Contact::silent;
     std::string failure;                                   // why it has not answered, as in "is down"

@@ -23,6 +23,13 @@ bool is_catching_up(const SurveyedNode& node) {
 
 /// Returns true if the node's copy doesn't count. check_node() reports a failing disk.
 bool check_member(const SurveyedNode& node, HealthFindings& findings) {
+    if (node.has_successor) {
+        findings.add(Severity::warning, HealthCheck::members,
+                     "The member is gone, and a node with another id runs at its address.",
+                     "Wait until that node has replaced it. If this lasts, read that node's log.",
+                     node.address);
+        return true;
+    }
     if (node.contact == SurveyedNode::Contact::silent) {
         findings.add(Severity::warning, HealthCheck::members,
                      fmt::format("The node {}, so nothing else was checked on it.", node.failure),

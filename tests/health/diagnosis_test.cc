@@ -140,6 +140,14 @@ TEST_F(DiagnosisTest, TextFromNodesStaysText) {
     EXPECT_THAT(diagnose(survey_).as_json(), HasSubstr(R"(\\x1b[2J\\x0d\"{})"));
 }
 
+TEST(SurveyTest, ANewNodeAtAMembersAddressIsNoticed) {
+    const std::vector<std::string> replies = {
+        healthy_info("node_id:a"), "%1\r\n+members\r\n*1\r\n%1\r\n+id\r\n+old\r\n",
+        "*2\r\n%3\r\n+id\r\n+old\r\n+client\r\n+host:1\r\n+state\r\n+down\r\n"
+        "%3\r\n+id\r\n+new\r\n+client\r\n+host:1\r\n+state\r\n+alive\r\n"};
+    EXPECT_THAT(diagnose(Survey::begin(replies).value()).as_json(), HasSubstr("a node with another id"));
+}
+
 TEST(SurveyTest, ARefusedRingIsNotTakenForASingleServer) {
     std::vector<std::string> replies = {healthy_info("cluster_enabled:0\nnode_id:a"), "-NOPERM no\r\n",
                                         "-NOPERM no\r\n"};

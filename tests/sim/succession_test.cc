@@ -137,6 +137,21 @@ INSTANTIATE_TEST_SUITE_P(OtherModes, EmptyNode,
                                          ClusterMode{true, true, 5}),
                          testing::PrintToStringParamName());
 
+class TwoEmptyNodes : public SuccessionFixture {};
+
+TEST_P(TwoEmptyNodes, AreRefilledByAMajorityOfFiveCopies) {
+    ASSERT_EQ(ask(0, "TORC.RING REPLICATION-FACTOR 5"), "+OK\r\n");
+    ASSERT_TRUE(await([&] { return ring(0).replication_factor == 5 && !ring(0).move; }));
+    await_whole_ring();
+    for (const unsigned machine : {1u, 2u}) restart_on(machine, "/empty");
+    await_whole_ring();
+    for (const unsigned machine : {1u, 2u}) EXPECT_EQ(cells(machine).keys, 2);
+}
+
+INSTANTIATE_TEST_SUITE_P(OtherModes, TwoEmptyNodes,
+                         testing::Values(ClusterMode{false, true, 5}, ClusterMode{true, true, 5}),
+                         testing::PrintToStringParamName());
+
 class EmptyFounder : public SuccessionFixture {
   protected:
     void write_in_isolation() {

@@ -25,6 +25,25 @@ NodeId member_in_place_of(const MemberFacts& node, const ControlState& state) {
     return by_name.size() == 1 ? by_name.front() : 0;
 }
 
+/// True if the live replicas of these shards form a majority, and so have every write that a quorum had.
+bool can_live_replicas_refill(const ShardSet& shards, const RingTable& ring, const ControlState& state,
+                              const KeyPlacement& placement) {
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        if (!shards[shard]) continue;
+        const auto live_minus_absent = [&](size_t copies) {
+            int balance = 0;
+            for (const NodeId owner : ring.owners(shard))
+                if (ring.rank(owner, shard) < copies) balance += state.is_alive(owner) ? 1 : -1;
+            return balance;
+        };
+        if (live_minus_absent(ring.owners(shard).size()) <= 0) return false;
+        // Keys with fewer copies are leaderless, so half of their replicas are enough.
+        for (const auto& kind : placement.kinds())
+            if (live_minus_absent(kind->copies) < 0) return false;
+    }
+    return true;
+}
+
 }  // namespace
 
 bool can_replace_members(const RingTable& ring, const KeyPlacement& placement) {
@@ -61,10 +80,13 @@ std::string obstacle_to_succession(NodeId predecessor, const ControlState& state
     for (const RingMember& member : ring.state().members) {
         const ShardSet shared = ring.owned(member.id) & ring.owned(predecessor);
         if (member.id == predecessor || shared.none()) continue;
-        if (!state.is_alive(member.id))
+        if (!state.is_alive(member.id)) {
+            if (can_live_replicas_refill(shared, ring, state, cluster.placement)) continue;
             return waits_for(
-                fmt::format("node {} is back. If both have lost their data, use TORC.RING FORCE-REMOVE",
+                fmt::format("node {} is back, since too few copies are left. If both have lost their data, "
+                            "use TORC.RING FORCE-REMOVE",
                             node_name(member.id)));
+        }
         const Peer* const peer = topology->peer(member.id);
         if ((shared & (peer != nullptr ? peer->unsettled : ~cluster.settled_shards())).any())
             return waits_for(fmt::format("node {} has caught up", node_name(member.id)));

@@ -1,8 +1,8 @@
 // Decides when a node takes the place of the member whose address it has, as after the loss of a disk.
 //
 // An ordinary replace step does it, so a majority agrees, and the new copies count only once they are
-// complete. All other replicas of the member's shards must be in sync first: they then have every write that
-// the member didn't hold alone.
+// complete. The live replicas of the member's shards must be in sync first. They must be all the others or a
+// majority, so that they have every write that a quorum has acknowledged.
 //
 // Thread rule: the control thread, except can_replace_members().
 #pragma once
