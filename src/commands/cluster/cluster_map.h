@@ -44,6 +44,8 @@ class ClusterMap {
     std::vector<SlotRange> slots_of(NodeId node) const;
     /// The other owners of those slots, each once.
     std::vector<const ClusterNode*> replicas_of(NodeId node) const;
+    /// The node that comes first for all slots, or null. With one, each node has a single role, as in Redis.
+    const ClusterNode* only_master() const { return ranges_.size() == 1 ? ranges_.front().master : nullptr; }
     /// By its name; null when there's none.
     const ClusterNode* find(std::string_view name) const;
 

@@ -52,11 +52,6 @@ void reply_shard_node(ReplyWriter& reply, const ClusterNode& node, EndpointType 
     reply_field(reply, "health", is_gone(node) ? "fail" : "online");
 }
 
-/// Where one node comes first for all slots, roles are of nodes, as clients expect: that one. Else null.
-const ClusterNode* only_master(const ClusterMap& map) {
-    return map.ranges().size() == 1 ? map.ranges().front().master : nullptr;
-}
-
 /// A line of CLUSTER NODES, without its end. As a rule every member is a master there: roles are per range, not
 /// per node. With `master` the node is shown as that one's replica.
 std::string node_line(const ClusterMap& map, const ClusterNode& node, const ClusterNode* master = nullptr) {
@@ -181,7 +176,7 @@ void cluster_nodes(Call& call, ClusterView& view) {
     const ClusterPicture picture = view.picture();
     const ClusterMap map(picture);
     std::string text;
-    const ClusterNode* const master = only_master(map);
+    const ClusterNode* const master = map.only_master();
     const auto replicas = master != nullptr ? map.replicas_of(master->id) : std::vector<const ClusterNode*>();
     for (const ClusterNode* node : map.nodes()) {
         const bool is_replica = std::ranges::find(replicas, node) != replicas.end();

@@ -57,6 +57,7 @@ class TwoPorts(unittest.TestCase):
         wait_for("the backup has each key once", lambda: self.backed_up_keys() == KEYS)
         self.check_replica_ports(self.ports)
         self.check_replica_ports([node.port for node in self.cluster.nodes])
+        wait_for("ROLE agrees with CLUSTER NODES", self.roles_agree)
         self.check_redirects()
         for port in (self.cluster.nodes[1].port, self.ports[1]):
             self.check_tool(port)
@@ -92,8 +93,15 @@ class TwoPorts(unittest.TestCase):
     def check_replica_ports(self, ports):
         def are_named(named):
             return named and {int(port) for port in named} <= set(ports)
-        wait_for("ROLE's ports", lambda: are_named([replica[1] for replica in ask(ports[0], "ROLE")[2]]))
-        wait_for("INFO's ports", lambda: are_named(re.findall(rb",port=(\d+)", ask(ports[0], "INFO", "replication"))))
+
+        def ports_in(role):
+            return [role[2]] if role[0] == b"slave" else [replica[1] for replica in role[2]]
+        wait_for("ROLE's ports", lambda: are_named(ports_in(ask(ports[0], "ROLE"))))
+        wait_for("INFO's ports", lambda: are_named(
+            re.findall(rb"(?:,port=|master_port:)(\d+)", ask(ports[0], "INFO", "replication"))))
+
+    def roles_agree(self):
+        return all(b"myself," + ask(port, "ROLE")[0] in ask(port, "CLUSTER", "NODES") for port in self.ports)
 
     def check_redirects(self):
         for kind, host in (("ip", "127.0.0.1"), ("hostname", "localhost"), ("unknown-endpoint", "")):
