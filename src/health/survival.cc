@@ -70,6 +70,17 @@ bool check_majority(const ShardCopies& copies, std::string_view where, size_t fa
     return false;
 }
 
+/// check_majority() reports fewer than three copies.
+void check_factor_is_met(const ShardCopies& copies, std::string_view where, size_t factor,
+                         HealthFindings& findings) {
+    if (copies.all < 3 || copies.all >= factor) return;
+    findings.add(Severity::warning, HealthCheck::copies,
+                 fmt::format("The replication factor is {}, but keys have only {} copies{}.", factor,
+                             copies.all, where),
+                 fmt::format("Add nodes until there are {}, or send TORC.RING REPLICATION-FACTOR {}.", factor,
+                             copies.all));
+}
+
 bool needs_local_majority(const SurveyedNode& node) {
     return node.text("setting_read-consistency").ends_with("_quorum") ||
            node.text("setting_write-consistency").ends_with("_quorum");
@@ -118,8 +129,9 @@ bool ring_survives(const Survey& survey, HealthFindings& findings) {
     for (const auto& [name, copies] : datacenters) {
         total.all += copies.all;
         total.missing += copies.missing;
-        if (counts_locally)
-            survives &= check_majority(copies, " in datacenter " + name, survey.replication_factor, findings);
+        const std::string where = datacenters.size() > 1 ? " in datacenter " + name : "";
+        check_factor_is_met(copies, where, survey.replication_factor, findings);
+        if (counts_locally) survives &= check_majority(copies, where, survey.replication_factor, findings);
     }
     survives &= check_majority(total, "", survey.replication_factor, findings);
     for (const SurveyedNode& node : survey.nodes) {

@@ -60,6 +60,13 @@ TEST_F(DiagnosisTest, AMajorityOfTheCopiesMustRemain) {
     }
 }
 
+TEST_F(DiagnosisTest, TheFactorNeedsAsManyNodes) {
+    form(3, 5);
+    EXPECT_EQ(found(), "warning copies;");
+    form(5, 5);
+    EXPECT_EQ(found(), "");
+}
+
 TEST_F(DiagnosisTest, ASpareIsNoCopy) {
     form(5);
     survey_.nodes[3].holds_keys = survey_.nodes[4].holds_keys = false;
