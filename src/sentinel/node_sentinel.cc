@@ -69,6 +69,8 @@ SentinelView sentinel_view_of(const ClusterPicture& picture, bool has_quorum, bo
     view.knows_primary = has_quorum && view.names_primary;
     for (const ClusterNode& node : picture.nodes) {
         SentinelNode shown = sentinel_node_of(node, picture.self, by_hostname, now_ms);
+        // A node that is cut off misses its quorum seconds before gossip declares the others down.
+        shown.is_down |= !has_quorum && node.is_unresponsive;
         if (!shown.is_self && node.in_ring && node.sentinel_port != 0) view.other_sentinels.push_back(shown);
         shown.is_down |= !view.knows_primary;
         if (node.id == (primary != nullptr ? primary->id : picture.self))

@@ -109,6 +109,14 @@ TEST_F(NodeSentinelTest, ANodeThatIsBeingCutOffKeepsRecommendingTheOtherSentinel
     for (const SentinelNode& other : seen.other_sentinels) EXPECT_TRUE(other.is_linked && !other.is_down);
 }
 
+TEST_F(NodeSentinelTest, SilentSentinelsAreDownOnceTheQuorumIsLost) {
+    node(2).is_unresponsive = true;
+    EXPECT_FALSE(view().other_sentinels[0].is_down);
+    node(3).is_unresponsive = true;
+    EXPECT_TRUE(view().other_sentinels[0].is_down);
+    EXPECT_FALSE(view().other_sentinels[2].is_down);
+}
+
 TEST_F(NodeSentinelTest, WeakerLevelsNeedFewerNodes) {
     node(2).liveness = node(3).liveness = Liveness::down;
     picture_.primary = 1;
