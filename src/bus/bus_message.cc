@@ -287,6 +287,10 @@ void append_message(std::string& frame, const SessionEnd& message) {
     append_fields(frame, BusKind::session_end, {}, message.session);
 }
 
+void append_message(std::string& frame, const FlushMessage& message) {
+    append_fields(frame, BusKind::flush, {}, message.op, static_cast<uint8_t>(message.onward));
+}
+
 void append_message(std::string& frame, const UnblockMessage& message) {
     append_fields(frame, BusKind::unblock, {}, message.client, static_cast<uint8_t>(message.with_error));
 }
@@ -314,7 +318,7 @@ std::optional<BusFrameReader::Message> BusFrameReader::next() {
     const bool whole = rest_.size() >= kMessageHead;
     const uint64_t length = whole ? load_le<uint32_t>(rest_.data() + 1) : 0;
     if (!whole || length > rest_.size() - kMessageHead || kind < 1 ||
-        kind > static_cast<uint8_t>(BusKind::unblock)) {
+        kind > static_cast<uint8_t>(BusKind::flush)) {
         valid_ = false;
         return std::nullopt;
     }
@@ -459,6 +463,11 @@ std::optional<SessionEnd> decode_session_end(std::string_view body) {
 std::optional<UnblockMessage> decode_unblock(std::string_view body) {
     WireReader reader(body);
     return reader.finish(UnblockMessage{reader.u64(), reader.flag()});
+}
+
+std::optional<FlushMessage> decode_flush(std::string_view body) {
+    WireReader reader(body);
+    return reader.finish(FlushMessage{reader.u64(), reader.flag()});
 }
 
 std::optional<SyncMessage> decode_sync(std::string_view body) {

@@ -57,6 +57,7 @@ enum class BusKind : uint8_t {
     confirm = 30,
     written = 31,  // as `changed`, by a client of the receiver
     unblock = 32,  // ends a forwarded WAIT or WAITAOF
+    flush = 33,    // node/message_flush.h  -> ack
 };
 
 /// How an operation ended at the peer.
@@ -185,6 +186,11 @@ struct ExchangeMessage {  // and its reply
 };
 struct SessionEnd {
     uint64_t session = 0;
+};
+struct FlushMessage {
+    uint64_t op = 0;
+    bool onward = false;  // the receiver first flushes its own messages to its peers
+    static constexpr uint16_t kSince = 10;
 };
 struct UnblockMessage {
     uint64_t client = 0;  // its id on the sender
@@ -365,6 +371,7 @@ void append_message(std::string& frame, const ForwardReply&);
 void append_message(std::string& frame, const ExchangeMessage&, bool reply);
 void append_message(std::string& frame, const SessionEnd&);
 void append_message(std::string& frame, const UnblockMessage&);
+void append_message(std::string& frame, const FlushMessage&);
 void append_message(std::string& frame, const ReapMessage&);
 void append_message(std::string& frame, const SyncMessage&);
 void append_message(std::string& frame, const QuestionMessage&);
@@ -416,6 +423,7 @@ std::optional<ExchangeMessage> decode_exchange(std::string_view body);
 std::optional<ExchangeMessage> decode_exchange_reply(std::string_view body);
 std::optional<SessionEnd> decode_session_end(std::string_view body);
 std::optional<UnblockMessage> decode_unblock(std::string_view body);
+std::optional<FlushMessage> decode_flush(std::string_view body);
 std::optional<ReapMessage> decode_reap(std::string_view body);
 std::optional<SyncMessage> decode_sync(std::string_view body);
 std::optional<QuestionMessage> decode_question(std::string_view body);

@@ -105,6 +105,7 @@ void Coordinator::send_frames() {
     if (GroupDriver* const driver = groups_.driver()) driver->before_frames();
     linearizable_->before_frames();
     if (uncommitted_events_.release()) worker_.host.post([] {});  // for this thread's own subscribers
+    messages_.before_frames();
     peers_.links.send_frames();
     peers_.handover.end_turn();
     peers_.paused.poll(false);
@@ -290,6 +291,8 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
         case BusKind::subscribers:
         case BusKind::confirm:
             return peers_.subscribers.on_message(link, arrived.message);
+        case BusKind::flush:
+            return if_decoded(decode_flush(body), [&](auto& flush) { messages_.on_message(link, flush); });
         case BusKind::unblock:
             return if_decoded(decode_unblock(body),
                               [&](auto& unblock) { peers_.runner.end_replica_wait(link.number, unblock); });

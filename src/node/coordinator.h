@@ -25,6 +25,7 @@
 #include "node/linearizable/groups/group_layer.h"
 #include "node/linearizable/groups/uncommitted_events.h"
 #include "node/local/core/cluster_hooks.h"
+#include "node/message_flush.h"
 #include "node/peers/peer_layer.h"
 #include "node/replica/replica_server.h"
 #include "node/routing/router.h"
@@ -46,6 +47,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     PeerLayer& peers() { return peers_; }
     Reconciler& reconciler() { return reconciler_; }
     ShardSync& sync() { return sync_; }
+    MessageFlush& messages() { return messages_; }
 
     // ---- ClusterHooks
     void begin_turn() override;
@@ -63,7 +65,8 @@ class Coordinator final : public ClusterHooks, public BusUser {
     Routed route(ClientCore& client, const Prepared& command, Args args, std::string& error) override {
         keep_time_current();
         client.cluster.begin_routing();
-        return router_.route({client, command, args, error});
+        const RouteInput in{client, command, args, error};
+        return messages_.holds(in) ? Routed::wait : router_.route(in);
     }
     void ran(ClientCore& client, const Prepared& command, Args args, size_t mark, Lsn lsn, Lsn own) override;
     bool begin_entry(const ClientCore& client) override { return groups_.writer.begin(client); }
@@ -143,6 +146,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     UncommittedEvents uncommitted_events_{worker_.node, peers_,
                                           groups_.views};  // empty on all workers but the first
     CommandEvents running_events_;
+    MessageFlush messages_{worker_, peers_};
     CellStore cells_;
     Reconciler reconciler_;
     CommandPacker packer_;

@@ -122,6 +122,8 @@ bool decode(const BusFrameReader::Message& message) {
             return decode_telling(message.body).has_value();
         case BusKind::changed:
             return decode_changed(message.body).has_value();
+        case BusKind::flush:
+            return decode_flush(message.body).has_value();
         case BusKind::unblock:
             return decode_unblock(message.body).has_value();
         case BusKind::written:
@@ -352,6 +354,7 @@ TEST(BusMessage, ABodyCutAnywhereIsRefused) {
     whole(body_of(a_forward()), decode_forward);
     whole(body_of(SessionEnd{3}), decode_session_end);
     whole(body_of(UnblockMessage{3, true}), decode_unblock);
+    whole(body_of(FlushMessage{3, true}), decode_flush);
     whole(body_of(SyncMessage{3}), decode_sync);
 }
 

@@ -198,6 +198,31 @@ TEST_F(SubscribersOfTwoPorts, FetchingTheSourceOfACopyInvalidatesNothing) {
     }
 }
 
+class MessageOrder : public ClusterModesFixture {};
+
+TEST_P(MessageOrder, ScriptsAndPublishOfOneConnectionStayInOrder) {
+    const std::vector<Connection> listeners = {connect(a_), connect(b_), connect(c_)};
+    for (const Connection& listener : listeners) ask(listener, {"SUBSCRIBE news"});
+    for (const unsigned machine : {a_, b_}) {
+        std::vector<std::string> commands;
+        std::string messages;
+        for (int i = 0; i < 40; ++i) {
+            const std::string text = std::to_string(i);
+            commands.push_back(
+                (i % 2 == 0 ? "PUBLISH news " : "EVAL \"redis.call('publish', 'news', ARGV[1])\" 1 k ") +
+                text);
+            messages += "*3\r\n" + bulk("message") + bulk("news") + bulk(text);
+        }
+        write(connect(machine), commands);
+        cluster_.run_for(500 * kMs);
+        for (const Connection& listener : listeners) EXPECT_EQ(read(listener), messages);
+    }
+}
+
+INSTANTIATE_TEST_SUITE_P(Common, MessageOrder,
+                         testing::Values(ClusterMode{false, false, 3}, ClusterMode{true, false, 3}),
+                         testing::PrintToStringParamName());
+
 class CachingClients : public ClusterModesFixture {
   protected:
     Connection caching(unsigned machine, const std::string& options) {

@@ -17,6 +17,7 @@ from harness.cases import ServersCase
 from harness.client import Silent, TextClient
 from harness.cluster import PATIENT, Cluster
 from harness.ports import free_port
+from harness.wait import wait_for
 
 SERVER = None
 EVENTS = ["--notify-keyspace-events", "KA"]
@@ -204,11 +205,24 @@ class Histories(ServersCase):
         for _ in range(nodes):
             self.cluster.add(*(["--cluster-client-port", str(free_port())] if two_ports else []))
         self.cluster.wait_settled()
+        self.wait_for_links()
         history = History(self, redis, self.cluster.nodes, two_ports)
         history.play()
         if nodes == 3:
             history.switch()
             history.play()
+
+    def wait_for_links(self):
+        """The other nodes may still be dialling the one that has joined last, and their messages don't wait."""
+        with Listener(self.cluster.nodes[-1].address) as listener:
+            listener.replies([("SUBSCRIBE", "links")])
+
+            def hears_all():
+                for node in self.cluster.nodes:
+                    node.call("PUBLISH", "links", node.name)
+                return len({push[2] for push in listener.take_pushes()}) == len(self.cluster.nodes)
+
+            wait_for("the links to the last node", hears_all)
 
     def test_leaderless(self):
         self.play(3)

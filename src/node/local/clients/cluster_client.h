@@ -164,6 +164,7 @@ struct ClusterClient {
 
     // ---- the connection: its commands take effect in their order, wherever they run
     PipelineOrder pipeline;
+    Publisher last_publisher = Publisher::none;
     int64_t may_reserve_until_ms = 0;  // monotonic: its last push may have reserved keys until then (key_waits.h)
     int64_t forwards_reads_until_ms = 0;  // monotonic: it has pipelined a command behind a read of this replica
     uint32_t forwards = 0;          // under way

@@ -23,6 +23,9 @@ struct CommandPath {
     friend bool operator==(const CommandPath&, const CommandPath&) = default;
 };
 
+/// The node that sends the messages of a command (node/message_flush.h).
+enum class Publisher : uint8_t { none, own_node, coordinator };
+
 /// One command of a pipeline.
 struct PipelineStep {
     std::optional<CommandPath> path = std::nullopt;  // nothing: it has none, or several
