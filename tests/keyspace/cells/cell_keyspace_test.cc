@@ -273,7 +273,7 @@ TEST_F(ScopedKeys, WhatAnotherNodeAsksForIsItsAnswerForTheWholeCluster) {
     const unsigned first = last;
     while (table.owners(static_cast<ShardId>(last)).front() == self) ++last;
     ForwardMessage message;
-    message.op = 8;
+    message.op = 256;
     message.session = 3;
     message.deadline_ms = clock.wall_ms() + 2000;
     const std::string from = std::to_string(first * kSlotsPerShard),

@@ -15,7 +15,7 @@ class ForwardedRights : public ClusterFixture {
     /// The reply to a transaction that B forwards from `host`, for a client that is on B's machine or not.
     std::string run(std::vector<std::string_view> words, const std::string& host, bool is_local_at_b) {
         ForwardMessage message;
-        message.op = 8;
+        message.op = 256;
         message.deadline_ms = clock.wall_ms() + 2000;
         message.transaction = true;
         message.local = is_local_at_b;

@@ -236,7 +236,7 @@ TEST_F(RacingCoordinator, OwnersAreAwaitedAgainWhenTheWriteStartsAnew) {
 TEST_F(RacingCoordinator, AnUnsettledFirstOwnerPassesForwardsOnToItsSubstitute) {
     core().unsettle_all();
     ForwardMessage message;
-    message.op = 8;
+    message.op = 256;
     message.deadline_ms = clock.wall_ms() + 700;
     message.commands = {{"INCR", key_}};
     feed(*link_of(kC, false), frame_of(message));

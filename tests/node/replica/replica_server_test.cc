@@ -33,7 +33,7 @@ class Serving : public ClusterFixture {
     }
     ForwardMessage forward(std::vector<std::string_view> words, uint64_t session = 3) {
         ForwardMessage message;
-        message.op = 8;
+        message.op = 256;
         message.session = session;
         message.deadline_ms = clock.wall_ms() + 1000;
         message.commands = {std::move(words)};

@@ -29,7 +29,7 @@ class ClusterScripts : public ClusterFixture {
     }
     std::string serve(std::vector<std::string_view> words) {
         ForwardMessage message;
-        message.op = 8;
+        message.op = 256;
         message.session = 3;
         message.deadline_ms = clock.wall_ms() + 2000;
         message.commands = {std::move(words)};

@@ -51,7 +51,7 @@ class ClusterWaits : public ClusterFixture {
     /// B asks for a job in the name of its client 3.
     void ask_for_a_job() {
         ForwardMessage message;
-        message.op = 8;
+        message.op = 256;
         message.session = 3;
         message.deadline_ms = clock.wall_ms() + 100'000;
         message.commands = {{"BRPOP", key_, "60"}};

@@ -26,7 +26,7 @@ class Ceding : public ClusterFixture {
     }
     ForwardMessage forward(std::vector<std::string_view> words) {
         ForwardMessage message;
-        message.op = 8;
+        message.op = 256;
         message.session = 3;
         message.deadline_ms = clock.wall_ms() + 2000;
         message.commands = {std::move(words)};
@@ -38,7 +38,7 @@ class Ceding : public ClusterFixture {
         const std::vector<Sent> sent = sent_to(kB, BusKind::forward_reply, false);
         if (sent.empty()) return "";
         const auto reply = decode_forward_reply(sent.front().body);
-        EXPECT_TRUE(reply && reply->op == 8 && reply->status == BusStatus::done);
+        EXPECT_TRUE(reply && reply->op == 256 && reply->status == BusStatus::done);
         return reply ? std::string(reply->bytes) : "";
     }
     /// The forward that the node sent on.
