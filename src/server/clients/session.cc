@@ -203,12 +203,11 @@ void Session::on_sent(ssize_t result, size_t offered) {
     after_write();
 }
 
-/// Redis runs all commands that it has read before it sends a reply. So those that still wait for the disk or
-/// for other nodes run here too, although the peer has left.
+/// Redis runs a whole pipeline before it sends a reply. Here a part may still be unread, or wait for the disk or
+/// for other nodes. It runs although the peer has left.
 void Session::on_send_failure() {
-    const bool has_commands = client_->paused() || client_->owes_replies();
-    if (!has_commands || client_->waits_for_reader() || client_->state().follows) return close(true);
-    peer_ended_ = true;
+    if (client_->waits_for_reader() || client_->state().follows) return close(true);
+    ::shutdown(fd(), SHUT_RDWR);  // the input ends behind what has arrived
     if (tls_) tls_->outgoing().consume(tls_->outgoing().size());
     client_->sent(client_->sendable());
     after_write();

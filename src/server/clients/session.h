@@ -98,7 +98,7 @@ class Session final : public ClientPort, public LoopTask, private SocketUser {
     int64_t waited_ms_ = 0;  // when it was last seen waiting for us, which isn't being idle
     uint8_t reader_seen_ = 0;  // calls of check_limits() until a peer that took replies counts as not reading
     bool reading_ = false;
-    bool peer_ended_ = false;  // reading ahead has met the end of the input, or a send has failed
+    bool peer_ended_ = false;  // reading ahead has met the end of the input
     bool awaiting_turn_end_ = false;
     bool awaiting_writable_ = false;
     bool closing_ = false;  // no more reads; ends when the output is sent

@@ -48,8 +48,8 @@ class AllCoordinate(EndingTestCase):
     def test_a_pipeline_runs_although_its_client_has_left(self):
         for node in self.cluster.nodes:
             with socket.create_connection(node.address) as connection:
-                connection.sendall(b"INCR abandoned\r\nPUBLISH news 1\r\n" * 20)
-        wait_for("all increments", lambda: self.clients[0].get("abandoned") == "60")
+                connection.sendall(b"INCR abandoned\r\nPUBLISH news 1\r\n" * 100)
+        wait_for("all increments", lambda: self.clients[0].get("abandoned") == "300")
         wait_for("the connections to end",
                  lambda: all(b"cmd=publish" not in node.call("CLIENT", "LIST") for node in self.cluster.nodes))
 
