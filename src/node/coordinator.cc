@@ -215,6 +215,19 @@ void Coordinator::on_link_down(BusLink& socket) {
     peers_.executors.on_link_down(number);
 }
 
+/// Of another cluster's frame, only the subscriptions count. A link begins with them, and may outlast a join.
+static bool take_subscriptions(PeerLayer& peers, PeerLink& link, BusFrameReader& reader) {
+    while (const auto message = reader.next()) {
+        if (message->kind == BusKind::events) {
+            if (const auto wanted = decode_events(message->body))
+                peers.events.on_subscription(link.peer, *wanted);
+        } else if (message->kind == BusKind::subscribers || message->kind == BusKind::confirm) {
+            if (!peers.subscribers.on_message(link, *message)) return false;
+        }
+    }
+    return true;
+}
+
 void Coordinator::on_frame(BusLink& socket, std::string_view payload) {
     PeerLink* const link = peers_.links.find(socket);
     if (link == nullptr) return;
@@ -223,9 +236,10 @@ void Coordinator::on_frame(BusLink& socket, std::string_view payload) {
     ClusterCounters::add(peers_.cluster.counters.frames_received);
     ClusterCounters::add(peers_.cluster.counters.bytes_received, payload.size());
     BusFrameReader reader(payload);
-    // A frame of another cluster is ignored. One of the two nodes may have left this cluster.
+    // One of the two nodes may have left this cluster, or not have joined it yet.
     const bool is_ours = reader.head().cluster_id == peers_.plans.ring().state().cluster_id;
-    const bool is_well_formed = reader.valid() && (!is_ours || serve_frame(*link, reader));
+    const bool is_well_formed =
+        reader.valid() && (is_ours ? serve_frame(*link, reader) : take_subscriptions(peers_, *link, reader));
     peers_.local.release_locks();
     if (is_well_formed) return;
     log_warning("Bus: malformed frame from node {}; link reset", node_name(socket.peer()));

@@ -205,24 +205,19 @@ class Histories(ServersCase):
         for _ in range(nodes):
             self.cluster.add(*(["--cluster-client-port", str(free_port())] if two_ports else []))
         self.cluster.wait_settled()
-        self.wait_for_links()
         history = History(self, redis, self.cluster.nodes, two_ports)
         history.play()
         if nodes == 3:
             history.switch()
             history.play()
 
-    def wait_for_links(self):
-        """The other nodes may still be dialling the one that has joined last, and their messages don't wait."""
-        with Listener(self.cluster.nodes[-1].address) as listener:
-            listener.replies([("SUBSCRIBE", "links")])
-
-            def hears_all():
-                for node in self.cluster.nodes:
-                    node.call("PUBLISH", "links", node.name)
-                return len({push[2] for push in listener.take_pushes()}) == len(self.cluster.nodes)
-
-            wait_for("the links to the last node", hears_all)
+    def test_a_node_that_joins_counts_the_earlier_subscribers(self):
+        self.cluster = Cluster(SERVER, self.root, ["--cluster-coordinators", "one"])
+        self.addCleanup(self.cluster.stop)
+        with Listener(self.cluster.add().address) as listener:
+            listener.replies([("SUBSCRIBE", "news")])
+            joiner = self.cluster.add()
+            wait_for("the count", lambda: joiner.call("PUBSUB", "NUMSUB", "news") == [b"news", 1], 10)
 
     def test_leaderless(self):
         self.play(3)
