@@ -9,7 +9,7 @@ import sys
 import unittest
 
 from harness.cases import SingleServerCase
-from harness.client import ErrorReply, Gone
+from harness.client import Gone
 from harness.cluster import PATIENT, Cluster
 from harness.wait import wait_for
 
