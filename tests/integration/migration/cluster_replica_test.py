@@ -145,6 +145,8 @@ class Leaderless(ReplicaCase):
             return min(figure(node, "table_keys") for node in self.nodes) > 900
 
         wait_for("the keys are in tables", are_in_tables)
+        for node in self.nodes:  # under this load, buffers and statistics alone take up to 23 MB
+            node.call("CONFIG", "SET", "maxmemory", "28mb")
         self.start_load()
         first, second, third = self.by_role()
         replicas = [self.replica(node) for node in (first, second, third, second)]
