@@ -41,7 +41,7 @@ class MessageFlushOp final : public BusOp {
 
   private:
     bool is_alive(NodeId node) const {
-        const Peer* const peer = node == peers_.cluster.self ? nullptr : peers_.plans.topology().peer(node);
+        const Peer* const peer = peers_.plans.topology().peer(node);
         return peer != nullptr && peer->liveness == Liveness::alive;
     }
 

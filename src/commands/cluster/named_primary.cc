@@ -30,7 +30,7 @@ const ClusterNode* named_primary(const ClusterPicture& picture, bool has_quorum)
 }
 
 bool names_nodes_by_hostname(const Config& config) {
-    return config.text("cluster-preferred-endpoint-type") == "hostname";
+    return config.live.preferred_endpoint() == EndpointType::hostname;
 }
 
 }  // namespace torc

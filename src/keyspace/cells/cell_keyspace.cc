@@ -45,7 +45,7 @@ void note_read_for_tracking(const RunningCommand& run, const KeyRef& key) {
     ClusterCore& cluster = run.cells->cluster();
     if (!cluster.changed_keys.wanted()) return;
     const auto is_live_peer = [&](NodeId owner) {
-        const Peer* const peer = owner == cluster.self ? nullptr : run.topology->peer(owner);
+        const Peer* const peer = run.topology->peer(owner);
         return peer != nullptr && peer->liveness == Liveness::alive;
     };
     if (!std::ranges::all_of(run.topology->ring->owners(key.shard()), is_live_peer))

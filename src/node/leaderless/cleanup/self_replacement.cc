@@ -93,7 +93,7 @@ SelfReplacement::Remedy SelfReplacement::choose_remedy() const {
     const ClusterCore& cluster = *node_.cluster;
     const auto topology = cluster.topology();
     const RingState& ring = topology->ring->state();
-    const NodeId joiner = ring.move && ring.move->kind != RingMove::Kind::leave ? ring.move->subject : 0;
+    const NodeId joiner = ring.move && ring.move->adds_owner() ? ring.move->subject : 0;
     if (has_own_keys_) return Remedy::stop;
     if (joiner == cluster.self) return Remedy::refill;
     size_t voters = 1, current = 0;
