@@ -1,4 +1,4 @@
-// What the checks find wrong with a server or cluster.
+// The problems that the checks find in a server or cluster.
 #pragma once
 
 #include <array>
@@ -46,7 +46,7 @@ struct HealthFinding {
 
 class HealthFindings {
   public:
-    /// The same problem on several nodes makes one finding.
+    /// Merges equal problems of several nodes into one finding.
     void add(Severity severity, HealthCheck check, std::string problem, std::string remedy,
              const std::string& address = "");
     /// Returns them with the most severe first.

@@ -1,4 +1,4 @@
-// What the nodes of a server or cluster say about themselves, as input for diagnosis.h.
+// The INFO fields and the ring of a server or cluster, as input for diagnosis.h.
 //
 // This folder has no sockets. `torc doctor` and the admin page send the commands through one node, and pass
 // the replies in. Text from a reply is made printable here, so the rest of the folder can show any of it.

@@ -153,7 +153,7 @@ struct RingState {
     bool regroups_with(Coordinators setting) const;
     /// True if keys are, were or are becoming linearizable. Older releases can't read such a ring.
     bool has_used_levels() const { return groups_since != 0 || level_switch.has_value(); }
-    /// The same for swaps of databases.
+    /// True if databases were or are being swapped. Older releases can't read such a ring.
     bool has_used_swaps() const { return next_swap || last_swap || !databases.is_identity(); }
     /// True between the two steps of a level switch or a swap. The ring then takes no other step.
     bool is_switching() const { return level_switch || next_swap; }

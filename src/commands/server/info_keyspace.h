@@ -1,4 +1,4 @@
-// What the router needs to know of INFO, to add up the keyspace sections of several nodes.
+// Lets the router add up the INFO keyspace sections of several nodes.
 #pragma once
 
 #include <string_view>

@@ -50,7 +50,7 @@ class CellStore {
         note_merge(key, old, &view);
         return write(batch, key, old, cell, view, of_old);
     }
-    /// The same for a command's own write, which the dispatcher reports to caching clients.
+    /// Stores a command's own write, which the dispatcher reports to caching clients.
     Record* write(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                   const CellView& view, const CellView* of_old = nullptr);
     /// Counts another node's write that is about to replace `old`, and tells ChangedKeys. `next` is null for a deletion.

@@ -1,4 +1,4 @@
-// What the control thread tells the others about swaps of databases, besides the ring
+// The progress of database swaps, which the control thread shares with the other threads
 // (docs/internals/databases.md).
 //
 // Thread-safe.

@@ -45,7 +45,7 @@ class TrackingPeers {
     bool goes_on(NodeId peer, uint64_t since, int64_t now_ms, bool was_awaited);
     /// Breaks the peer's series. Returns true if it had an unbroken one.
     bool lose(NodeId peer);
-    /// The same for all peers whose last answer came before that time.
+    /// Breaks the series of all peers that last answered before that time. Returns true if any was unbroken.
     bool lose_silent(int64_t before_ms);
 
   private:
