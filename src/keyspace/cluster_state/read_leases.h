@@ -2,7 +2,7 @@
 // of every replica of a shard, no write to the shard is acknowledged without this node. A quorum read then
 // needs no other replica, if
 //
-//   - the copy is verified: it was compared with the other replicas after the last write that it missed, and
+//   - the copy is verified: it was compared with the other replicas after the last write that any missed, and
 //   - the key's slot hasn't changed since the leases were requested. A later change may not have reached the
 //     other holders, and their reads must not go back behind one that this node has answered.
 //

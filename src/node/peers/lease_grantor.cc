@@ -44,8 +44,10 @@ bool LeaseGrantor::must_wait_for_any(const ShardPlan& plan, const Quorum& answer
     return false;
 }
 
+/// The holders that have the write must pass it on before they show it, since they may be too few for a
+/// quorum.
 void LeaseGrantor::note_miss(NodeId replica, ShardId shard, int64_t begun_ms) {
-    holders_[replica].missed.set(shard);
+    for (auto& [node, holder] : holders_) holder.missed.set(shard);
     no_grants_until_ms_ = std::max(no_grants_until_ms_, end_of_wait_ms(replica, begun_ms));
 }
 

@@ -2,7 +2,7 @@
 // of a request until ReadLeases::kPromiseMs later, the thread's writes and quorum reads wait for the holder.
 //
 // The grant itself leaves when all writes that began before the request have ended. It names the shards in
-// which the holder has missed a write. A holder that stops answering therefore gets no further lease, and
+// which any replica has missed a write. A holder that stops answering therefore gets no further lease, and
 // delays an operation by at most one promise.
 //
 // Thread rule: the worker's thread. Times are monotonic.

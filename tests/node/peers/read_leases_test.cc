@@ -118,6 +118,16 @@ TEST_F(LeaseHolding, AMissedWriteVoidsTheShardAndTheComparisonThatBeganBefore) {
     EXPECT_TRUE(is_served_alone("GET " + here_));
 }
 
+TEST_F(LeaseHolding, AWriteThatNoOtherReplicaHasIsNotShown) {
+    acquire();
+    ASSERT_EQ(connect()(fmt::format("TORC.WITH W one SET {} v", here_)), "+OK\r\n");
+    for (const NodeId peer : {kB, kC}) ack(peer, sent_to(peer, BusKind::merge).at(0).op(), BusStatus::later);
+    renew();
+    renew();
+    EXPECT_TRUE(is_served_alone("GET " + there_));
+    EXPECT_FALSE(is_served_alone("GET " + here_));
+}
+
 TEST_F(LeaseHolding, ALostRecordVoidsItsShard) {
     const std::string change = change_of(there_, cell_of("v", 5, stamp_now()));
     feed(*link_of(kB, false), frame_of(MergeMessage{256, MergeReason::write, change}));

@@ -29,20 +29,22 @@ void LeaseVerifier::start_more() {
         const auto shard = static_cast<ShardId>(next_shard_);
         if (needs_verifying(shard)) {
             if (running_.count() >= kMaxRunning) return;
-            verify(shard, *ticket);
+            verify(shard, *ticket, peers_.plans.plan(shard).owners > 3);
         }
         next_shard_ = shard + threads < kShards ? shard + threads : peers_.local.thread();
     }
 }
 
-void LeaseVerifier::verify(ShardId shard, uint64_t ticket) {
+/// A write that a comparison brings here may then be on two replicas only. If two are no majority, a second
+/// pass takes it to the others.
+void LeaseVerifier::verify(ShardId shard, uint64_t ticket, bool needs_second_pass) {
     constexpr int64_t kRetryMs = 300;
     struct Progress {
         size_t left = 0;
         bool has_failed = false;
     };
     const ShardPlans::SharedPlan plan = peers_.plans.shared_plan(shard);
-    const auto done = [this, shard, ticket,
+    const auto done = [this, shard, ticket, needs_second_pass,
                        progress = std::make_shared<Progress>(plan->owners - 1)](bool good) {
         progress->has_failed |= !good;
         if (--progress->left != 0) return;
@@ -51,7 +53,10 @@ void LeaseVerifier::verify(ShardId shard, uint64_t ticket) {
             retry_ms_ = peers_.clock.now_ms() + kRetryMs;
             return;
         }
-        peers_.cluster.leases.end_verifying(shard, ticket);
+        if (!needs_second_pass)
+            peers_.cluster.leases.end_verifying(shard, ticket);
+        else if (needs_verifying(shard))
+            verify(shard, ticket, false);
         start_more();
     };
     running_.set(shard);

@@ -20,7 +20,7 @@ class LeaseVerifier {
 
   private:
     bool needs_verifying(ShardId shard) const;
-    void verify(ShardId shard, uint64_t ticket);
+    void verify(ShardId shard, uint64_t ticket, bool needs_second_pass);
 
     PeerLayer& peers_;
     const CatchUp::Compare compare_;
