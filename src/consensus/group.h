@@ -118,6 +118,15 @@ class Group {
     /// Asks for a confirmation that this node still leads (ReadIndex). It has one once confirmed() is at
     /// least the result. Only between begin_change() and end_change().
     uint64_t want_confirmation();
+    /// A voter casts no vote for so long after it has granted a lease.
+    static constexpr int64_t kLeaseMs = 200;
+    struct LeaseUse {
+        bool is_valid = false;  // the command needs no confirmation
+        bool needs_flush = false;
+    };
+    /// Uses and renews the leader's lease, which trusts clocks. `now_ms` must be read after the command has
+    /// arrived, and no voter may be of an older release.
+    LeaseUse use_lease(int64_t now_ms);
     /// The highest confirmed round of the term in which this node leads; 0 if it doesn't lead.
     uint64_t confirmed() const;
     /// True if so much is uncommitted that further writes should wait.

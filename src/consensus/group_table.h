@@ -141,6 +141,8 @@ class GroupTable {
     /// followers have exactly the bytes of those. Under the shard's lock.
     std::array<std::array<uint64_t, 8>, kShards> sent_stamps{};
     GroupCounters counters;
+    /// True if reads may call Group::use_lease(). The driver sets it.
+    std::atomic<bool> uses_leases{false};
     /// The ring epoch of the last level switch for which this process has become ready. Any thread.
     std::atomic<uint64_t> prepared_epoch{0};
 

@@ -43,6 +43,7 @@ struct Setup {
         pace = 1 + static_cast<int64_t>(rng.below(3));
         regroups = rng.one_in(2) && is_sharded && has_nemesis;
         has_finale = rng.one_in(6) && options.finale && options.faults && has_nemesis;
+        has_leases = options.seed % 4 == 0 && has_nemesis;
     }
 
     SimCluster::Options cluster_options(const TrialOptions& options, CheckedLevel level) const {
@@ -55,6 +56,8 @@ struct Setup {
                                    .waits_for_groups = true};
         result.directives = {"--cluster-coordinators", is_sharded ? "all" : "one", "--replication-factor",
                              std::to_string(replicas)};
+        if (has_leases)
+            result.directives.insert(result.directives.end(), {"--linearizable-read-leases", "yes"});
         if (level == CheckedLevel::strict)
             result.directives.insert(result.directives.end(), {"--key-policy", kPrefix, "strict=yes"});
         else
@@ -64,14 +67,15 @@ struct Setup {
 
     std::string describe() const {
         return fmt::format(
-            "{} machines, {} replicas, {}, appendfsync {}, {} threads, {}{}{}", machines, replicas,
+            "{} machines, {} replicas, {}, appendfsync {}, {} threads, {}{}{}{}", machines, replicas,
             is_sharded ? "sharded" : "one coordinator", always_sync ? "always" : "everysec", threads,
             kFaultMixNames[static_cast<size_t>(mix)], datacenters == 1 ? "" : ", two datacenters",
-            has_little_memory ? ", little memory" : "");
+            has_little_memory ? ", little memory" : "", has_leases ? ", leases" : "");
     }
 
     unsigned machines = 3, replicas = 3, datacenters = 1, threads = 1;
     int64_t pace = 1;
+    bool has_leases = false;
     FaultMix mix = FaultMix::overlapping;
     bool is_sharded = false, always_sync = false;
     bool has_little_memory = false, has_finale = false;

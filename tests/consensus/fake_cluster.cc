@@ -23,6 +23,10 @@ bool FakeNode::is_reachable(NodeId node) const {
            !cluster.cuts_.contains({node, id});
 }
 
+int64_t FakeNode::now_ms() const {
+    return cluster.now_ms() * clock_percent / 100;
+}
+
 FakeCluster::FakeCluster(unsigned nodes, unsigned owners, uint64_t seed) : rng(seed), entries_(2) {
     std::vector<NodeId> first;
     for (NodeId id = 1; id <= nodes; ++id) {
@@ -56,13 +60,14 @@ void FakeCluster::post(NodeId from, NodeId to, std::string_view bytes) {
 void FakeCluster::deliver(const Packet& packet) {
     FakeNode& node = (*this)[packet.to];
     if (!node.group) return;
-    require(node.group->receive(packet.from, packet.bytes, node, now_ms_), "malformed message", node.id);
+    require(node.group->receive(packet.from, packet.bytes, node, node.now_ms()), "malformed message",
+            node.id);
 }
 
 void FakeCluster::lose_link(NodeId at, NodeId to) {
     FakeNode& node = (*this)[at];
     if (!node.group || at == to) return;
-    node.group->on_link_lost(to, node, now_ms_);
+    node.group->on_link_lost(to, node, node.now_ms());
     check_commits(node);
 }
 
@@ -136,7 +141,7 @@ void FakeCluster::start(NodeId id) {
     }
     GroupMembers members = rings_[node.ring];
     members.has_prepared = node.has_prepared;
-    node.group->set_members(members, node, now_ms_);
+    node.group->set_members(members, node, node.now_ms());
 }
 
 bool FakeCluster::is_amnesiac(NodeId id) {
@@ -223,8 +228,15 @@ bool FakeCluster::read(NodeId id) {
     if (!open_change(id)) return false;
     Group& leader = group(id);
     const Term term = leader.leadership().term;
-    (*this)[id].reads.push_back(
-        {term, leader.want_confirmation(), leader.last().number, committed(), is_superseded(term)});
+    FakeNode& node = (*this)[id];
+    if (uses_leases && leader.use_lease(node.now_ms()).is_valid) {
+        require(by_position_.rbegin()->first.term == term, "held a lease beside a later leader", id);
+        node.reads.push_back({term, 0, leader.last().number, committed(), false});
+        ++leased_reads;
+    } else {
+        node.reads.push_back(
+            {term, leader.want_confirmation(), leader.last().number, committed(), is_superseded(term)});
+    }
     close_change(id, false);
     return true;
 }
@@ -372,22 +384,22 @@ void FakeCluster::work_on_disk(FakeNode& node) {
     const size_t count = faults.stall == 0 ? node.unsynced.size() : 1 + rng.below(node.unsynced.size());
     node.promise = node.unsynced[count - 1];
     node.unsynced.erase(node.unsynced.begin(), node.unsynced.begin() + static_cast<ptrdiff_t>(count));
-    node.group->on_promise_stored(node.promise, node, now_ms_);
+    node.group->on_promise_stored(node.promise, node, node.now_ms());
     check_commits(node);
 }
 
 void FakeCluster::work(FakeNode& node) {
     if (node.ring + 1 < rings_.size() && works(node.holds_ring) && (faults.stall == 0 || rng.one_in(10))) {
         node.ring = rings_.size() - 1;
-        node.group->set_members(rings_.back(), node, now_ms_);
+        node.group->set_members(rings_.back(), node, node.now_ms());
     }
     apply_entries(node);
     if (works(false)) advance_transfer(node);
     work_on_disk(node);
-    node.group->flush(node.durable, node, now_ms_);
+    node.group->flush(node.durable, node, node.now_ms());
     check_commits(node);
     if ((now_ms_ + static_cast<int64_t>(node.id) * kStepMs) % kTickMs == 0) {
-        node.group->on_tick({backlog_bytes}, node, now_ms_);
+        node.group->on_tick({backlog_bytes}, node, node.now_ms());
         check_commits(node);
     }
     check_reads(node);

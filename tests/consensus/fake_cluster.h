@@ -32,6 +32,7 @@ struct FakeNode final : GroupHost {
     void send(GroupId, NodeId to, std::string_view message, bool is_reply) override;
     bool is_reachable(NodeId node) const override;
     void store(GroupId, const Promise& promise) override { unsynced.push_back(promise); }
+    int64_t now_ms() const;
 
     struct Record {
         size_t copy = kGarbage;
@@ -70,6 +71,7 @@ struct FakeNode final : GroupHost {
     bool holds_promises = false, holds_log = false, holds_syncs = false, holds_ring = false;
     bool holds_entries = false, holds_seal = false, holds_redo = false;
     unsigned transfers = 0;
+    int64_t clock_percent = 100;  // the speed of its clock
 };
 
 class FakeCluster {
@@ -144,12 +146,13 @@ class FakeCluster {
     void advance_move();
 
     Faults faults;
+    bool uses_leases = false;
     size_t backlog_bytes = size_t{64} << 20;
     /// Packets for which it returns true go to `withheld`.
     std::function<bool(const Packet&)> withholds;
     std::vector<Packet> withheld;
     void deliver(const Packet& packet);
-    uint64_t packets_sent = 0, bytes_sent = 0, largest_packet = 0, reads_served = 0;
+    uint64_t packets_sent = 0, bytes_sent = 0, largest_packet = 0, reads_served = 0, leased_reads = 0;
     Rng rng;
 
   private:

@@ -22,6 +22,9 @@ class RandomHistory {
         if (rng_.one_in(3)) cluster_.backlog_bytes = rng_.below(300);
         steps_per_fault_ = 8 + rng_.below(80);
         moves_ = rng_.one_in(2);
+        cluster_.uses_leases = seed % 2 == 0;
+        for (NodeId node = 1; node <= kNodes; ++node)
+            cluster_[node].clock_percent = rng_.one_in(2) ? 100 : 110;
     }
 
     FakeCluster& cluster() { return cluster_; }
@@ -198,7 +201,7 @@ TEST(GroupModel, RandomHistoriesAreSafeAndEndSettled) {
         first = std::stoull(range);
         last = std::stoull(range.substr(range.rfind('.') + 1));
     }
-    uint64_t commits = 0, reads = 0, transfers = 0, ring_steps = 0;
+    uint64_t commits = 0, reads = 0, leased_reads = 0, transfers = 0, ring_steps = 0;
     for (uint64_t seed = first; seed <= last; ++seed) {
         RandomHistory history(seed);
         const std::string failure = history.play();
@@ -206,6 +209,7 @@ TEST(GroupModel, RandomHistoriesAreSafeAndEndSettled) {
         FakeCluster& cluster = history.cluster();
         commits += cluster.committed();
         reads += cluster.reads_served;
+        leased_reads += cluster.leased_reads;
         ring_steps += cluster.members().epoch - 1;
         for (NodeId node = 1; node <= cluster.size(); ++node) transfers += cluster[node].transfers;
     }
@@ -216,6 +220,7 @@ TEST(GroupModel, RandomHistoriesAreSafeAndEndSettled) {
     if (last - first < 50) return;
     // The faults must leave room for work, or the histories prove nothing.
     EXPECT_GT(std::min(commits, reads), 20 * (last - first));
+    EXPECT_GT(leased_reads, reads / 5);
     EXPECT_GT(std::min(transfers, ring_steps), last - first);
 }
 

@@ -60,6 +60,7 @@ struct LiveSettings {
     Live<int> read_consistency{1}, write_consistency{1};  // Consistency of base/config/consistency.h
     Live<int> sibling_policy{1};                          // SiblingPolicy, likewise
     Live<bool> sloppy_quorum{true}, read_leases{true}, cluster_redirect{false};
+    Live<bool> linearizable_read_leases{false};
     Live<int64_t> cluster_client_port{0};  // fixed after load; 0: none
     Live<int> endpoint_type{static_cast<int>(EndpointType::ip)};
     Live<int> keyspace_scope{static_cast<int>(KeyspaceScope::cluster)};

@@ -337,6 +337,7 @@ constexpr Directive kDirectives[] = {
     choice("write-consistency", "quorum", kConsistencyLevels).live(&LiveSettings::write_consistency),
     yes_no("sloppy-quorum", "yes").live(&LiveSettings::sloppy_quorum),
     yes_no("read-leases", "yes").live(&LiveSettings::read_leases),
+    yes_no("linearizable-read-leases", "no").live(&LiveSettings::linearizable_read_leases),
     integer("cluster-client-port", "0", 0, 65535).fixed().live(&LiveSettings::cluster_client_port),
     yes_no("cluster-redirect", "no").live(&LiveSettings::cluster_redirect),
     choice("cluster-keyspace-scope", "cluster", kKeyspaceScopes).live(&LiveSettings::keyspace_scope),

@@ -44,7 +44,7 @@ bool Campaign::is_elected(bool is_optimistic, const Outlet& out) const {
 }
 
 Campaign::Outcome Campaign::advance(const Outlet& out) {
-    if (state_.can_vote()) {
+    if (state_.can_vote(out.now_ms())) {
         on_vote(state_.self, {term_, state_.copy.last(), state_.promise.is_amnesiac});
         if (is_elected(false, out)) return Outcome::won;
     }

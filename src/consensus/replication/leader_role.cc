@@ -21,6 +21,7 @@ LeaderRole::LeaderRole(GroupState& state, const Campaign& won, const Outlet& out
       first_(state.copy.last().number + 1),
       elected_ms_(out.now_ms()),
       read_index_(state),
+      lease_(state, term_),
       handover_(state, term_),
       committed_offset_(state.copy.backlog.end_offset()),
       announced_ms_(out.now_ms()) {
@@ -174,6 +175,7 @@ void LeaderRole::flush(const Outlet& out) {
         append.wants_report = asks && read_index_.is_asked(stream.node());
         stream.send(append, copy.backlog, out);
     }
+    lease_.flush(out);
     inform_observers(out);
     if (!has_committed()) return;
     const bool is_drained =

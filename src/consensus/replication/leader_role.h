@@ -7,6 +7,7 @@
 
 #include "consensus/election/campaign.h"
 #include "consensus/replication/handover.h"
+#include "consensus/replication/leader_lease.h"
 #include "consensus/replication/read_index.h"
 #include "consensus/replication/replica_stream.h"
 #include "consensus/state/group_state.h"
@@ -24,6 +25,7 @@ class LeaderRole {
     bool is_congested() const;
     ReadIndex& read_index() { return read_index_; }
     const ReadIndex& read_index() const { return read_index_; }
+    LeaderLease& lease() { return lease_; }
     std::vector<GroupStatus::Follower> followers() const;
     /// No reachable replica still needs the entries up to this number.
     uint64_t unneeded() const;
@@ -61,6 +63,7 @@ class LeaderRole {
     std::vector<ReplicaStream> streams_;  // in the order of preference
     std::vector<Observer> observers_;
     ReadIndex read_index_;
+    LeaderLease lease_;
     Handover handover_;
     uint64_t committed_offset_;  // in the backlog
     int64_t announced_ms_;

@@ -1,6 +1,7 @@
 #include "consensus/group.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/bytes/byte_reader.h"
 #include "base/check.h"
@@ -67,6 +68,7 @@ struct Group::Impl {
     consensus::Roles roles;
     uint64_t since_epoch = 0;
     Lsn durable = 0;
+    bool has_had_members = false;
 };
 
 Group::Group(GroupId id, NodeId self, const Promise& promise, const Position& last, uint64_t random_seed)
@@ -145,6 +147,11 @@ void Group::end_change() {
 uint64_t Group::want_confirmation() {
     consensus::LeaderRole* const leader = impl_->roles.leader();
     return leader != nullptr ? leader->read_index().want() : UINT64_MAX;
+}
+
+Group::LeaseUse Group::use_lease(int64_t now_ms) {
+    consensus::LeaderRole* const leader = impl_->roles.leader();
+    return leader != nullptr ? leader->lease().use(now_ms) : LeaseUse{};
 }
 
 uint64_t Group::confirmed() const {
@@ -247,6 +254,9 @@ void Group::give_up_copy() {
 void Group::set_members(const GroupMembers& members, GroupHost& host, int64_t now_ms) {
     consensus::GroupState& state = impl_->state;
     if (members.epoch == state.quorum.epoch()) return;
+    // The node's previous process may have granted a lease.
+    if (!std::exchange(impl_->has_had_members, true) && state.stored.term != Term{})
+        state.no_vote_before_ms = now_ms + kLeaseMs;
     state.quorum = consensus::GroupQuorum(members.epoch != 0 ? members : GroupMembers{});
     impl_->roles.begin_epoch();
     if (members.epoch != 0) {

@@ -92,7 +92,7 @@ void Roles::deny_leading(NodeId to, const Term& term, const Outlet& out) {
 bool Roles::receive(NodeId from, const Message& message, const Outlet& out) {
     return std::visit(
         [&]<class M>(const M& m) {
-            if constexpr (std::same_as<M, Vote> || std::same_as<M, Report>) {
+            if constexpr (std::same_as<M, Vote> || std::same_as<M, Report> || std::same_as<M, LeaseGrant>) {
                 if (m.term.node != state_.self) return false;
             } else if constexpr (requires { m.term; } && !std::same_as<M, Inquiry>) {
                 if (m.term.node != from || !state_.quorum.is_voter(from)) return false;
@@ -181,6 +181,16 @@ void Roles::handle(NodeId, const CampaignOrder& order, const Outlet& out) {
     }
 }
 
+void Roles::handle(NodeId from, const LeaseRequest& request, const Outlet& out) {
+    if (!follower_ || follower_->term() != request.term || !state_.is_promise_stored()) return;
+    state_.no_vote_before_ms = out.now_ms() + Group::kLeaseMs;
+    out.reply(from, LeaseGrant{request.term, request.ends_ms});
+}
+
+void Roles::handle(NodeId from, const LeaseGrant& grant, const Outlet&) {
+    if (leader_) leader_->lease().on_grant(from, grant);
+}
+
 // ---- progress
 
 void Roles::on_link_lost(NodeId node, const Outlet& out) {
@@ -238,7 +248,7 @@ void Roles::announce_resignation(const Outlet& out) {
 void Roles::flush(const Outlet& out) {
     if (is_active()) {
         if (resigned_.node != 0) announce_resignation(out);
-        if (is_vote_due_ && state_.can_vote()) {
+        if (is_vote_due_ && state_.can_vote(out.now_ms())) {
             is_vote_due_ = false;
             const Promise& promised = state_.promise;
             out.reply(promised.term.node, Vote{promised.term, state_.copy.last(), promised.is_amnesiac});

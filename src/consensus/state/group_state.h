@@ -16,7 +16,9 @@ struct GroupState {
     GroupState(GroupId group, NodeId node, const Promise& found, const Position& last, uint64_t random_seed)
         : id(group), self(node), rng(random_seed), promise(found), stored(found), copy(last) {}
 
-    bool can_vote() const { return promise == stored && copy.has_firm_position(); }
+    bool can_vote(int64_t now_ms) const {
+        return promise == stored && copy.has_firm_position() && now_ms >= no_vote_before_ms;
+    }
     /// True if entries of the promised term may be logged.
     bool is_promise_stored() const {
         return promise.term == stored.term && promise.generation == stored.generation;
@@ -39,6 +41,7 @@ struct GroupState {
     uint64_t committed = 0;
     Term committed_term;  // of the leader that named `committed`
     bool may_lead = true;
+    int64_t no_vote_before_ms = INT64_MIN;  // a leader may hold a lease until then, under any ring
 };
 
 /// The host and the time, for the length of one call of the driver.

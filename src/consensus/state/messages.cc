@@ -138,6 +138,13 @@ void fields(auto& io, M& m) {
     io.term(m.term);
 }
 
+template <class M>
+    requires MessageOf<M, LeaseRequest> || MessageOf<M, LeaseGrant>
+void fields(auto& io, M& m) {
+    io.term(m.term);
+    io.number(m.ends_ms);
+}
+
 bool are_whole_entries(std::string_view bytes) {
     ByteReader from(bytes);
     while (!from.at_end()) from.text();

@@ -1,7 +1,6 @@
 #include "node/peers/lease_holder.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
 #include "base/mutant.h"
@@ -20,18 +19,10 @@ LeaseHolder::Check LeaseHolder::check(const ClientCore& client, Consistency leve
     return check;
 }
 
-/// A hypervisor may stop the monotonic clock with the machine, and set the wall clock when it resumes. The
-/// leases may have ended meanwhile.
 int64_t LeaseHolder::read_clocks_ms() {
-    constexpr int64_t kMinStepUs = 2000;
-    const int64_t wall_us = clock_.machine().wall_us(), now_us = clock_.monotonic_us();
-    const int64_t step_us = wall_us - now_us - wall_offset_us_;
-    if (__builtin_expect(std::abs(step_us) >= kMinStepUs, 0)) {
-        const int64_t before_us = std::exchange(wall_offset_us_, clock_.machine_offset_us());
-        if (wall_offset_us_ - before_us >= kMinStepUs / 2 && !mutant("lease-outlives-pause"))
-            cluster_.leases.give_up();
-    }
-    return now_us / 1000;
+    const LeaseClock::Reading reading = clock_.read();
+    if (reading.was_paused && !mutant("lease-outlives-pause")) cluster_.leases.give_up();
+    return reading.now_ms;
 }
 
 bool LeaseHolder::covers(SlotId slot, int64_t now_ms) {

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/node_clock.h"
 #include "node/peers/consistency_levels.h"
+#include "node/peers/lease_clock.h"
 #include "node/peers/lease_grantor.h"
 
 namespace torc {
@@ -61,12 +61,11 @@ class LeaseHolder {
 
     ClusterCore& cluster_;
     const LiveSettings& live_;
-    const NodeClock& clock_;
+    LeaseClock clock_;
     ShardPlans& plans_;
     PeerLinks& links_;
     LeaseGrantor& own_grantor_;
     ReadLeases::Held held_;
-    int64_t wall_offset_us_ = 0;  // the machine's wall clock minus its monotonic clock
     int64_t renew_ms_ = 0;
     bool has_requested_ = false;  // since the leases were given up
 };

@@ -36,7 +36,9 @@ std::vector<Message> samples() {
             RecoveryTarget{kTerm, 77, 50},
             Inquiry{kTerm, 40},
             Resignation{kTerm},
-            CampaignOrder{kTerm}};
+            CampaignOrder{kTerm},
+            LeaseRequest{kTerm, 900},
+            LeaseGrant{kTerm, 900}};
 }
 
 TEST(ConsensusMessages, EveryKindComesBackAsItWasSent) {

@@ -30,7 +30,10 @@ int64_t corrected_group_time_ms(SharedGroup& group, const NodeClock& clock, int6
 }  // namespace
 
 EntryWriter::EntryWriter(WorkerCore& worker, MarkDirty mark_dirty)
-    : worker_(worker), table_(*worker.node.cluster->groups), mark_dirty_(std::move(mark_dirty)) {}
+    : worker_(worker),
+      table_(*worker.node.cluster->groups),
+      mark_dirty_(std::move(mark_dirty)),
+      lease_clock_(worker.node.environment.clock) {}
 
 bool EntryWriter::begin(const ClientCore& client) {
     const ClusterClient::Entry& entry = client.cluster.entry;
@@ -62,8 +65,7 @@ Lsn EntryWriter::commit(ClientCore& client, const Prepared& command) {
             lsn = append(*group, client, command);
         } else {
             lsn = run.store.commit(worker_.batch);
-            await_reads(*group, client, command);
-            has_work = awaited_.round != 0 || !group->leadership().is_serving;
+            has_work = await_reads(*group, client, command) || !group->leadership().is_serving;
         }
         group->end_change();
     }
@@ -123,14 +125,27 @@ Lsn EntryWriter::log_frame(const Prepared& command, const StoredPosition& positi
     return store.commit(worker_.batch);
 }
 
-void EntryWriter::await_reads(Group& group, const ClientCore& client, const Prepared& command) {
+/// Returns true if the driver has something to send for them.
+bool EntryWriter::await_reads(Group& group, const ClientCore& client, const Prepared& command) {
     awaited_.number = group.last().number;
     // A shard's number may be from an earlier term, whose entries were discarded.
     if (command.one_key && !worker_.run.saw_expiry)
         awaited_.number = std::min(awaited_.number, table_.last_numbers[command.key.shard()]);
     if (mutant("read-of-uncommitted-entry")) awaited_.number = 0;
-    if (!client.cluster.entry.is_confirmed && !mutant("read-unconfirmed"))
-        awaited_.round = group.want_confirmation();
+    if (client.cluster.entry.is_confirmed || mutant("read-unconfirmed")) return false;
+    if (const Group::LeaseUse lease = use_lease(group); lease.is_valid) {
+        ClusterCounters::add(worker_.node.cluster->counters.leased_reads);
+        return lease.needs_flush;
+    }
+    awaited_.round = group.want_confirmation();
+    return true;
+}
+
+Group::LeaseUse EntryWriter::use_lease(Group& group) {
+    if (!table_.uses_leases.load(std::memory_order_relaxed)) return {};
+    const LeaseClock::Reading reading = lease_clock_.read();
+    if (reading.was_paused) no_lease_before_ms_ = reading.now_ms + Group::kLeaseMs;
+    return reading.now_ms < no_lease_before_ms_ ? Group::LeaseUse{} : group.use_lease(reading.now_ms);
 }
 
 /// Returns a shard of the group that the command has locked.

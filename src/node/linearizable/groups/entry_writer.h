@@ -15,6 +15,7 @@
 #include "keyspace/entries/position_records.h"
 #include "node/linearizable/groups/group_views.h"
 #include "node/local/core/worker_core.h"
+#include "node/peers/lease_clock.h"
 
 namespace torc {
 
@@ -47,13 +48,16 @@ class EntryWriter {
     bool is_time_replicated() const;
     Lsn append(Group& group, ClientCore& client, const Prepared& command);
     Lsn log_frame(const Prepared& command, const StoredPosition& position);
-    void await_reads(Group& group, const ClientCore& client, const Prepared& command);
+    bool await_reads(Group& group, const ClientCore& client, const Prepared& command);
+    Group::LeaseUse use_lease(Group& group);
     ShardId note_changed_shards(const Prepared& command, uint64_t number);
     void end();
 
     WorkerCore& worker_;
     GroupTable& table_;
     const MarkDirty mark_dirty_;
+    LeaseClock lease_clock_;
+    int64_t no_lease_before_ms_ = 0;
     Receipts receipts_;
     SharedGroup* shared_ = nullptr;  // of the running command
     int64_t own_time_ms_ = 0;        // the worker's, while the command runs at the group's
