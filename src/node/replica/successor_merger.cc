@@ -16,6 +16,10 @@ std::optional<Change> only_change(std::string_view changes) {
     return changes.empty() ? change : std::nullopt;
 }
 
+bool is_plain_or_tombstone(std::string_view cell) {
+    return read_plain(cell) || read_plain_tombstone(cell);
+}
+
 }  // namespace
 
 /// Locks the key's shard and sets `record`, to null if the key is absent. False if the write would have to
@@ -55,12 +59,12 @@ inline bool SuccessorMerger::store(const Sender& from, uint64_t op, const KeyRef
 bool SuccessorMerger::merge(const Sender& from, const MergeMessage& message, const KeyRef& hashed) {
     if (message.reason != MergeReason::write || !message.author.empty()) return false;
     const auto change = only_change(message.changes);
-    if (!change || !read_plain(change->cell)) return false;
+    if (!change || !is_plain_or_tombstone(change->cell)) return false;
     const KeyRef key = hash_key(peers_.local.store(), change->key, hashed);
     Record* old = nullptr;
     if (!lock_and_find(from, key, old)) return false;
     const std::string_view mine = old == nullptr ? std::string_view() : old->value();
-    if (old != nullptr && !read_plain(mine)) return false;
+    if (old != nullptr && !is_plain_or_tombstone(mine)) return false;
     return merge_cells(next_, mine, change->cell, SIZE_MAX) == Merged::taken &&
            store(from, message.op, key, old, nullptr);
 }

@@ -44,6 +44,11 @@ bool CellView::read(std::string_view bytes, bool is_valid) {
         plain_ = exists_ = true;
         return true;
     }
+    if (const auto deletion = read_plain_tombstone(bytes)) {
+        head_size_ = bytes.size();
+        newest_ = deletion->stamp;
+        return true;
+    }
     return read_one_collection(is_valid) || read_general();
 }
 

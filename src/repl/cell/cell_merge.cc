@@ -125,6 +125,22 @@ Newer newer_plain(const PlainCell& local, const PlainCell& incoming) {
     return Newer::unclear;
 }
 
+/// True if the only writer of a key has deleted it, or has written it again after that.
+bool succeeds_across_deletion(std::string_view local, std::string_view incoming) {
+    const auto is_before = [](const Dot& a, const Dot& b) { return same_entry(a, b) && a.stamp < b.stamp; };
+    if (const auto deletion = read_plain_tombstone(incoming)) {
+        if (const auto plain = read_plain(local))
+            return is_before({plain->dot.actor, plain->dot.birth, plain->expiry_stamp}, *deletion);
+        const auto cell = read_valid_collected(local);
+        return cell && cell->context.count == 1 && is_before(cell->context[0], *deletion);
+    }
+    const auto deletion = read_plain_tombstone(local);
+    if (!deletion) return false;
+    if (const auto plain = read_plain(incoming)) return is_before(*deletion, plain->dot);
+    const auto cell = read_valid_collected(incoming);
+    return cell && is_before(*deletion, cell->context[0]);
+}
+
 [[gnu::noinline]] Merged merge_general(std::string& out, std::string_view local_bytes,
                                        std::string_view incoming_bytes, size_t max_siblings,
                                        size_t* dropped) {
@@ -191,6 +207,7 @@ Merged merge_cells(std::string& out, std::string_view local, std::string_view in
                 break;
         }
     }
+    if (succeeds_across_deletion(local, incoming)) return take(out, incoming, has_own_flag(local));
     const auto mine = read_valid_collected(local), theirs = mine ? read_valid_collected(incoming) : std::nullopt;
     if (theirs) {
         // As in merge_general().

@@ -139,6 +139,16 @@ void set_own_flag(std::string& cell, bool own);
 /// Replaces `out`.
 void write_plain(std::string& out, const PlainCell& cell);
 
+/// The context of the usual tombstone, which has one entry and nothing else. Nothing for any other bytes.
+inline std::optional<Dot> read_plain_tombstone(std::string_view bytes) {
+    constexpr std::string_view kEmptyLists("\0\0\0", 3);
+    if (bytes.size() != 2 + kDotSize + kEmptyLists.size() || (bytes[0] & ~kCellOwn) != kGeneralForm ||
+        bytes[1] != 1 || !bytes.ends_with(kEmptyLists))
+        return std::nullopt;
+    const Dot dot = load_dot(bytes.data() + 2);
+    return dot.stamp < dot.birth ? std::nullopt : std::optional(dot);
+}
+
 /// Of either form. Nothing when malformed.
 std::optional<Cell> decode_cell(std::string_view bytes);
 /// For bytes that were validated before; an empty cell for none.
