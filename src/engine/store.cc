@@ -130,7 +130,8 @@ void visit_entry(const StoreIndex& index, SlotId slot, IndexEntry entry, Among a
     const LogAddress address = record == nullptr ? entry.address() : record->address();
     const bool may_be_left_to_table =
         among == Among::outside_table || (among == Among::all && record == nullptr);
-    if (may_be_left_to_table && index.tables.is_active() && (record == nullptr || !record->pending())) {
+    const bool has_address = record == nullptr || (!record->pending() && !record->dirty());
+    if (may_be_left_to_table && index.tables.is_active() && has_address) {
         if (address == table_address::kTableBacked ||
             index.tables.tier(shard_of(slot)).merged(address) != nullptr)
             return;
@@ -282,7 +283,8 @@ Result<RecoveryReport> Store::load() {
     if (options_.all_types) {
         const auto admitted = SegmentSetWriter::of(*index_->segments).admit_all_types();
         if (!admitted) return fail(admitted.error());
-        index_->admits_deltas = *admitted;
+        index_->admits_deltas = *admitted >= kManifestWithDeltas;
+        index_->admits_key_deltas = *admitted == kNewestManifest;
     }
     auto log = Log::open(*index_->segments, index_->clock, report->highest_lsn + 1, options_.log);
     if (!log) return fail(log.error());

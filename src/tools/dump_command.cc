@@ -58,8 +58,8 @@ std::string describe(const RecordView& record, bool full) {
             return fmt::format("sync_mark lsn={}", load_le<uint64_t>(record.value.data()));
         case RecordKind::delta: {
             std::string text = fmt::format("delta db={}", record.db);
-            DeltaPages pages(record.key);
-            while (const auto page = pages.next()) text += " key=" + quoted(page->bytes(), full);
+            for (const std::string_view name : names_in_delta(record.db, record.key))
+                text += " key=" + quoted(name, full);
             return text + (record.value_damaged ? " VALUE DAMAGED" : " value=" + quoted(record.value, full));
         }
     }

@@ -31,9 +31,10 @@ class PagedStore {
     static constexpr SlotId kSlot = 7;
     static constexpr uint64_t kCollection = 77;
 
-    /// Makes so many pages.
-    explicit PagedStore(PageNumber pages, size_t page_bytes = 400, uint64_t segment_bytes = kSegmentBytes)
-        : limits{.segment_bytes = segment_bytes} {
+    /// Makes so many pages. In `space` 0 they are cells of keys, which have the names of pages.
+    explicit PagedStore(PageNumber pages, size_t page_bytes = 400, uint64_t segment_bytes = kSegmentBytes,
+                        SpaceId space = kSpace)
+        : limits{.segment_bytes = segment_bytes}, space_(space) {
         EXPECT_TRUE(open());
         for (PageNumber page = 0; page < pages; ++page) frame([&] { put(page, random_bytes(page_bytes)); });
     }
@@ -80,18 +81,25 @@ class PagedStore {
     }
     void put(PageNumber page, const std::string& bytes) {
         const PageName name(kCollection, page);
-        store->put_page(batch, kSpace, ref(name), fetch(page), bytes);
+        if (holds_pages(space_))
+            store->put_page(batch, space_, ref(name), fetch(page), bytes);
+        else
+            store->put(batch, space_, ref(name), fetch(page), ValueType::cell, bytes, kNoExpiry);
         model[page] = bytes;
     }
     void splice(PageNumber page, size_t offset, size_t removed, const std::string& added) {
         const PageName name(kCollection, page);
         Record* record = fetch(page);
-        const size_t size_before = record->value_size();
-        record = store->splice_value(batch, kSpace, ref(name), record, offset, removed, added.size());
-        std::memcpy(record->mutable_value() + offset, added.data(), added.size());
         const PageSplice made{offset, removed, added.size()};
-        store->touch_page(batch, kSpace, ref(name), record, size_before, {&made, 1});
         model[page].replace(offset, removed, added);
+        if (!holds_pages(space_)) {
+            store->put_spliced_cell(batch, ref(name), record, model[page], {&made, 1});
+            return;
+        }
+        const size_t size_before = record->value_size();
+        record = store->splice_value(batch, space_, ref(name), record, offset, removed, added.size());
+        std::memcpy(record->mutable_value() + offset, added.data(), added.size());
+        store->touch_page(batch, space_, ref(name), record, size_before, {&made, 1});
     }
     /// A small splice that shifts the rest of the page, so that applying it twice or not at all shows.
     void edit(PageNumber page) {
@@ -101,7 +109,7 @@ class PagedStore {
     }
     void erase(PageNumber page) {
         const PageName name(kCollection, page);
-        store->erase(batch, kSpace, ref(name), fetch(page), Store::Removal::deleted);
+        store->erase(batch, space_, ref(name), fetch(page), Store::Removal::deleted);
         model.erase(page);
     }
 
@@ -167,6 +175,8 @@ class PagedStore {
     std::string random_bytes(size_t size) {
         std::string bytes(size, '\0');
         for (char& byte : bytes) byte = static_cast<char>(rng.next());
+        if (!holds_pages(space_))  // no cell may look like the head of a paged one
+            for (char& byte : bytes) byte = static_cast<char>(byte & 0x0f);
         return bytes;
     }
 
@@ -187,13 +197,15 @@ class PagedStore {
     /// Null when the page is absent or damaged.
     Record* fetch(PageNumber page) {
         const PageName name(kCollection, page);
-        const Lookup found = store->lookup(kSpace, ref(name));
+        const Lookup found = store->lookup(space_, ref(name));
         if (found.state != Lookup::State::cold) return found.record;
         const auto stored = store->segments().read(found.address, 0);
-        if (!stored || !store->install(kSpace, ref(name), found.address, *stored)) return nullptr;
-        store->unpin(kSpace, ref(name));
-        return store->lookup(kSpace, ref(name)).record;
+        if (!stored || !store->install(space_, ref(name), found.address, *stored)) return nullptr;
+        store->unpin(space_, ref(name));
+        return store->lookup(space_, ref(name)).record;
     }
+
+    const SpaceId space_;
 };
 
 }  // namespace torc

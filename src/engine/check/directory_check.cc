@@ -46,7 +46,7 @@ std::string missing_range(const SegmentCheck& check, const DirectorySegment& seg
     if (count != 0) return fmt::format("{} records with LSNs {} to {} are missing", count, low, high);
     if (check.hints_there && !check.hints_damaged) {
         return std::ranges::any_of(check.scan.entries, is_delta_hint)
-                   ? "no record of a key is missing, but changes to pages of large values may be"
+                   ? "no record of a key is missing, but changes to parts of values may be"
                    : "no record of a key is missing";
     }
     if (segment.origin == format::SegmentOrigin::compaction)

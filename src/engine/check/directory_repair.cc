@@ -231,11 +231,10 @@ class Repair {
                 ++report_.kept_records;
                 continue;
             }
-            DeltaPages pages(record.key);
-            while (const auto page = pages.next()) {
-                auto written = writer.append_tombstone(record.db, record.slot, page->bytes(), record.lsn);
+            for (const std::string& name : names_in_delta(record.db, record.key)) {
+                auto written = writer.append_tombstone(record.db, record.slot, name, record.lsn);
                 if (!written) return written;
-                note_lost(record.db, page->bytes(), record.lsn);
+                note_lost(record.db, name, record.lsn);
             }
         }
     }

@@ -33,7 +33,7 @@ enum class RecordKind : uint8_t {
     batch = 5,      // opens a batch; value_length: bytes of the records that follow; key_length: their number
                     // (the lengths describe what follows; the batch record itself is 32 bytes)
     sync_mark = 6,  // value: u64, everything up to this LSN was synced when this was appended
-    delta = 7,      // changes to pages of one collection (page_delta.h)
+    delta = 7,      // changes to a key, or to pages of one collection (page_delta.h)
 };
 
 enum RecordFlags : uint8_t {

@@ -47,7 +47,9 @@ inline bool is_kept_in_tables(SpaceId space, ValueType type) {
 /// misread. A directory stays at 1 until such a record may come.
 inline constexpr uint32_t kManifestWithPages = 2;
 /// 3: there may be page deltas and tables, which programs of version 2 would ignore.
-inline constexpr uint32_t kNewestManifest = 3;
+inline constexpr uint32_t kManifestWithDeltas = 3;
+/// 4: keys may have deltas too, which programs of version 3 would ignore.
+inline constexpr uint32_t kNewestManifest = 4;
 
 struct Manifest {
     uint32_t version = 1;

@@ -38,6 +38,17 @@ void DeltaWriter::begin(uint64_t collection) {
 void DeltaWriter::add(PageNumber page, DeltaLink link, std::span<const PageSplice> ranges,
                       std::string_view bytes) {
     append_varint(key_, page);
+    append_ranges(link, ranges, bytes);
+}
+
+void DeltaWriter::write_of_key(std::string_view key, DeltaLink link, std::span<const PageSplice> ranges,
+                               std::string_view bytes) {
+    key_ = key;
+    value_.clear();
+    append_ranges(link, ranges, bytes);
+}
+
+void DeltaWriter::append_ranges(DeltaLink link, std::span<const PageSplice> ranges, std::string_view bytes) {
     size_t max_bytes = sizeof link.value + kLongestVarint;
     for (const PageSplice& range : ranges) max_bytes += 3 * kLongestVarint + range.added;
     ByteWriter writer(value_, max_bytes);
@@ -71,6 +82,14 @@ std::optional<PageName> DeltaPages::next() {
         return PageName(collection_, static_cast<PageNumber>(number));
     rest_ = {};
     return std::nullopt;
+}
+
+std::vector<std::string> names_in_delta(SpaceId db, std::string_view key) {
+    if (!holds_pages(db)) return {std::string(key)};
+    std::vector<std::string> names;
+    DeltaPages pages(key);
+    while (const auto page = pages.next()) names.emplace_back(page->bytes());
+    return names;
 }
 
 std::optional<DeltaLink> DeltaReader::next_page() {

@@ -8,6 +8,8 @@
 // The page numbers stand in the key, which the header's checksum covers, so a record with a damaged value
 // still names its pages.
 //
+// A delta outside the space of pages changes the value of its key. That value counts as its only page.
+//
 // The deltas of a page form a chain. The first one after an image has the checksum of the resulting page as
 // its link, and each later one has the link before it plus one. Replay thus notices a missing delta or a
 // wrong image.
@@ -18,6 +20,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/format/changed_ranges.h"
 #include "engine/format/pages.h"
@@ -75,6 +78,9 @@ class DeltaWriter {
     void begin(uint64_t collection);
     /// `bytes`: the page with the ranges applied.
     void add(PageNumber page, DeltaLink link, std::span<const PageSplice> ranges, std::string_view bytes);
+    /// Builds the whole delta of a key.
+    void write_of_key(std::string_view key, DeltaLink link, std::span<const PageSplice> ranges,
+                      std::string_view bytes);
     /// Gives back the memory of a large record.
     void trim();
 
@@ -82,6 +88,8 @@ class DeltaWriter {
     std::string_view value() const { return value_; }
 
   private:
+    void append_ranges(DeltaLink link, std::span<const PageSplice> ranges, std::string_view bytes);
+
     std::string key_, value_;
 };
 
@@ -95,6 +103,9 @@ class DeltaPages {
     uint64_t collection_ = 0;
     std::string_view rest_;
 };
+
+/// The names of the pages that a delta changes, or else its key.
+std::vector<std::string> names_in_delta(SpaceId db, std::string_view key);
 
 /// Reads a record's value: next_page() once per page of the key, each followed by next_range() for as many of
 /// its ranges as the caller wants. Accepts any bytes. The views point into the value.

@@ -40,7 +40,6 @@ class DeltaHints {
         : entries_(entries), hash_seed_(hash_seed) {}
 
     void add(const RecordView& record, uint64_t offset) {
-        if (!holds_pages(record.db)) return;
         const auto position = static_cast<uint32_t>(deltas_.size());
         deltas_.push_back({record.lsn, offset, record.padded_size});
         DeltaPages pages(record.key);
@@ -131,9 +130,9 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
         frame.last_lsn = std::max(frame.last_lsn, record.lsn);
         scan.lowest_lsn = scan.lowest_lsn == 0 ? record.lsn : std::min(scan.lowest_lsn, record.lsn);
         scan.highest_lsn = std::max(scan.highest_lsn, record.lsn);
-        if (record.kind == RecordKind::delta) {
+        if (record.kind == RecordKind::delta && holds_pages(record.db)) {
             deltas.add(record, step->offset);
-        } else if (has_hint_entry(record.kind)) {
+        } else if (has_hint_entry(record.kind) || record.kind == RecordKind::delta) {
             if (scan.entries.size() == kSample) reserve_entries(scan, step->offset);
             scan.entries.push_back(hint_entry_for(record, step->offset, hash_seed));
         }

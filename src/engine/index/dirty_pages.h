@@ -1,6 +1,6 @@
 // The dirty pages of one shard: those whose newest state in the log is an image followed by deltas
 // (format/page_delta.h). Such a page stays in RAM. Its record is flagged, and holds its position in this
-// table in place of a log address.
+// table in place of a log address. A key with deltas counts as a page here.
 //
 // Under the shard's lock. References are valid until the next add() or remove().
 #pragma once

@@ -28,7 +28,8 @@ bool apply_delta_range(ReplayedPage& page, const DeltaReader::Range& range) {
     const size_t size = old.size() - range.removed + range.added.size();
     if (size > UINT32_MAX) return false;
     if (!page.record->splice_in_place(range.offset, range.removed, range.added.size())) {
-        Record* const moved = Record::create(page.record->key(), kPageType, {nullptr, size}, kNoExpiry);
+        Record* const moved =
+            Record::create(page.record->key(), page.record->type(), {nullptr, size}, kNoExpiry);
         const std::string_view tail = old.substr(range.offset + range.removed);
         std::memcpy(moved->mutable_value(), old.data(), range.offset);
         std::memcpy(moved->mutable_value() + size - tail.size(), tail.data(), tail.size());
@@ -97,11 +98,14 @@ class PageReplay {
             const size_t at = std::min<uint64_t>(wanted.image_offset - first.image_offset, bytes.size());
             const auto image = parse_record(bytes.substr(at), segments_.directory_id());
             if (!image || image->value_damaged || image->lsn != wanted.image_lsn ||
-                image->key.size() != PageName::kBytes)
+                (holds_pages(wanted.db) && image->key.size() != PageName::kBytes))
                 continue;
-            pages_[i].record.reset(Record::create(image->key, kPageType, image->value, kNoExpiry));
+            pages_[i].record.reset(Record::create(image->key, image->type, image->value, kNoExpiry));
             pages_[i].lsn = image->lsn;
-            by_name_[PageId(wanted.db, wanted.slot, image->key)] = i;
+            if (holds_pages(wanted.db))
+                by_name_[PageId(wanted.db, wanted.slot, image->key)] = i;
+            else
+                by_key_[{wanted.db, std::string(image->key)}] = &pages_[i];
         }
         return {};
     }
@@ -137,6 +141,11 @@ class PageReplay {
         ids_.clear();
         positions_.clear();
         targets_.clear();
+        if (!holds_pages(record.db)) {
+            const auto found = by_key_.find({record.db, std::string(record.key)});
+            if (found != by_key_.end()) targets_.push_back(found->second);
+            return !targets_.empty();
+        }
         DeltaPages names(record.key);
         while (const auto name = names.next()) ids_.emplace_back(record.db, record.slot, *name);
         for (const PageId& id : ids_) __builtin_prefetch(positions_.emplace_back(&by_name_.find(id)));
@@ -156,6 +165,7 @@ class PageReplay {
     const RedoPlan& plan_;
     std::vector<ReplayedPage> pages_;
     PagePositions by_name_;  // the pages whose image was read
+    boost::unordered_flat_map<std::pair<SpaceId, std::string>, ReplayedPage*> by_key_;  // and the keys
     // These three have an element for each page of the current record.
     std::vector<PageId> ids_;
     std::vector<const uint32_t*> positions_;

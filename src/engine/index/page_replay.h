@@ -1,6 +1,6 @@
-// Rebuilds the pages whose newest record is a delta: reads their images, then applies the deltas in the order
-// of the log. A page is whole only if its chain (format/page_delta.h) leads from its image to the last delta
-// that the hints list. Any other page is lost, and is never shown in an older state.
+// Rebuilds the pages and keys whose newest record is a delta: reads their images, then applies the deltas in
+// the order of the log. A page is whole only if its chain (format/page_delta.h) leads from its image to the
+// last delta that the hints list. Any other page is lost, and is never shown in an older state.
 //
 // Reads the disk and changes nothing on it. One thread.
 #pragma once

@@ -304,7 +304,12 @@ void Recovery::plan_redo(std::span<const MergedHint> chain, const OnKey& on_key)
     const HintEntry& last = chain.back().entry;
     if (last.lsn < flushed_[last.db] || last.slot >= kSlots || is_in_table(last)) return;
     pass_on_deletion(last, on_key);
-    RedoPage page{.hash = last.hash, .last_delta_lsn = last.lsn, .slot = last.slot, .db = last.space()};
+    RedoPage page{.hash = last.hash,
+                  .last_delta_lsn = last.lsn,
+                  .last_delta = LogAddress::of(sources_[chain.back().input].ticket.place, last.byte_offset()),
+                  .slot = last.slot,
+                  .db = last.space(),
+                  .is_given_up = is_kind(first, RecordKind::tombstone)};
     if (is_kind(first, RecordKind::put) && first.lsn > flushed_[first.db]) {
         page.image_segment = sources_[chain.front().input].ticket.id;
         page.image_offset = first.byte_offset();
@@ -312,7 +317,7 @@ void Recovery::plan_redo(std::span<const MergedHint> chain, const OnKey& on_key)
         page.image_lsn = first.lsn;
     }
     for (const MergedHint& hint : chain)
-        if (is_delta_hint(hint.entry)) sources_[hint.input].has_needed_deltas = true;
+        if (is_delta_hint(hint.entry) || page.is_given_up) sources_[hint.input].has_needed_deltas = true;
     report_.redo.pages.push_back(page);
 }
 

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include "base/check.h"
 #include "base/crash_point.h"
@@ -572,18 +573,18 @@ Result<void> SegmentSetWriter::commit_manifest() {
     return written;
 }
 
-Result<bool> SegmentSetWriter::admit_all_types() {
+Result<uint32_t> SegmentSetWriter::admit_all_types() {
     const std::lock_guard guard(change_mutex_);
-    if (manifest_.version == kNewestManifest) return true;
+    if (manifest_.version == kNewestManifest) return kNewestManifest;
     Manifest next = manifest_;
     next.version = kNewestManifest;
     const auto stored = store_locked(std::move(next));
-    if (stored) return true;
+    if (stored) return kNewestManifest;
     // A full disk must not end the start, or it would stay full.
     if (stored.error().kind != ErrorKind::no_space || manifest_.version < kManifestWithPages)
         return fail(stored.error());
-    manifest_.version = kNewestManifest;  // for the next manifest: values get the newer layouts regardless
-    return false;
+    // The next manifest gets the version, because values get the newer layouts regardless.
+    return std::exchange(manifest_.version, kNewestManifest);
 }
 
 std::vector<ManifestTable> SegmentSetWriter::tables() {

@@ -72,16 +72,18 @@ struct SegmentInfo {
     uint64_t flawed_bytes = 0;  // what the start found damaged, if it was unsealed then
 };
 
-/// A live page whose newest record is a delta.
+/// A live page or key whose newest record is a delta.
 struct RedoPage {
     uint64_t hash = 0;           // of its name, for the index
     uint64_t image_segment = 0;  // 0: it has no image
     uint64_t image_offset = 0;
     Lsn image_lsn = 0;
     Lsn last_delta_lsn = 0;
+    LogAddress last_delta;
     uint32_t image_bytes = 0;  // padded
     SlotId slot = 0;
     SpaceId db = 0;
+    bool is_given_up = false;  // its deltas follow a tombstone, as `torc check --repair` leaves them
 };
 
 struct RedoPlan {

@@ -100,9 +100,9 @@ class SegmentSetWriter final : public SegmentSet {
     LogAddress address_of(uint64_t id, uint64_t offset) const;
 
     /// Marks the directory as one with records that older formats don't know, before the first is written
-    /// (manifest.h). False when the disk is too full for that and the directory admits pages already: deltas must
-    /// then not be written.
-    Result<bool> admit_all_types();
+    /// (manifest.h). Returns the version that is stored. It stays as it was if the disk is too full and the directory
+    /// admits pages already.
+    Result<uint32_t> admit_all_types();
 
     /// The tables that the manifest lists, by shard.
     std::vector<ManifestTable> tables();

@@ -79,7 +79,7 @@ void Scrubber::look_at(const SegmentScanner::Step& step) {
     }
     const RecordView& record = step.record;
     if (!record.value_damaged) return;
-    if (holds_pages(record.db)) index_.want_checkpoint();
+    index_.want_checkpoint();
     if (record.kind == format::RecordKind::delta)
         log_warning("{}: the page delta at offset {} is damaged; dirty pages are logged again from memory",
                     segments_.segment_path(segment_), step.offset);

@@ -110,6 +110,16 @@ void Checkpointer::install_dirty(const RedoPage& wanted, Record* record, uint32_
     index_.dirty_bytes.fetch_add(uint64_t{page.bytes} - wanted.image_bytes, std::memory_order_relaxed);
 }
 
+/// The key must not look absent. No record begins at the address that it gets, so reading it finds
+/// corruption.
+void Checkpointer::install_lost_key(const RedoPage& wanted) {
+    const SlotIndex w = index_.where(wanted.db, wanted.slot);
+    index_.change_index(w, [&](HashIndex::Context& context) {
+        w.table.insert(wanted.hash, IndexEntry::cold({wanted.last_delta.units + 1}), context);
+    });
+    w.part.keys.add(1);
+}
+
 bool Checkpointer::checkpoint_step(bool is_urgent) {
     const std::lock_guard guard(mutex_);
     if (!sweep_) {
@@ -159,7 +169,10 @@ Result<void> Checkpointer::redo(RecoveryReport& report) {
     for (size_t i = 0; i < plan.pages.size(); ++i) {
         const RedoPage& wanted = plan.pages[i];
         ReplayedPage& page = (*replayed)[i];
+        const bool is_live_key = !holds_pages(wanted.db) && !wanted.is_given_up;
+        report.keys += is_live_key ? 1 : 0;
         if (page.record == nullptr) {
+            if (is_live_key) install_lost_key(wanted);
             ++lost;
             segments_of_lost_pages_.push_back(wanted.image_segment);
             continue;
@@ -171,10 +184,11 @@ Result<void> Checkpointer::redo(RecoveryReport& report) {
     segments_of_lost_pages_.insert(segments_of_lost_pages_.end(), plan.segments.begin(), plan.segments.end());
     std::ranges::sort(segments_of_lost_pages_);
     report.damaged_records += lost;
-    report.messages.push_back(fmt::format(
-        "{}: {} pages of large values can't be rebuilt, because changes to them are damaged or missing. "
-        "Reads of those pages fail until their keys are deleted or replaced",
-        index_.segments->directory(), lost));
+    report.messages.push_back(
+        fmt::format("{}: {} keys or pages of large values can't be rebuilt, because changes to them are "
+                    "damaged or missing. "
+                    "Reads of them fail until the keys are deleted or replaced",
+                    index_.segments->directory(), lost));
     return {};
 }
 

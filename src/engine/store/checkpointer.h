@@ -47,6 +47,7 @@ class Checkpointer {
     void begin_sweep();
     bool sweep_some();
     void install_dirty(const RedoPage& wanted, Record* record, uint32_t link);
+    void install_lost_key(const RedoPage& wanted);
 
     StoreIndex& index_;
     RecordStore& records_;

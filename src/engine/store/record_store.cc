@@ -4,6 +4,7 @@
 #include <cstring>
 #include <optional>
 #include <tuple>
+#include <utility>
 
 #include "base/io/log.h"
 #include "base/random/thread_rng.h"
@@ -567,6 +568,18 @@ Record* RecordStore::put_page(WriteBatch& batch, SpaceId db, const KeyRef& key, 
     return record;
 }
 
+Record* RecordStore::put_spliced_cell(WriteBatch& batch, const KeyRef& key, Record* old,
+                                      std::string_view value, std::span<const PageSplice> splices) {
+    TORC_CHECK(old->type() == ValueType::cell && !old->has_expiry());
+    if (!index_->admits_key_deltas || splices.empty())
+        return put(batch, 0, key, old, ValueType::cell, value, kNoExpiry);
+    const size_t size_before = old->value_size();
+    Record* const record = splice_value(batch, 0, key, old, 0, size_before, value.size());
+    std::memcpy(record->mutable_value(), value.data(), value.size());
+    touch_page(batch, 0, {record->key(), key.hash, key.slot}, record, size_before, splices);
+    return record;
+}
+
 /// Neighbouring pages of one collection share a record.
 void RecordStore::encode_deltas(WriteBatch& batch) {
     DeltaWriter& writer = batch.delta_;
@@ -589,15 +602,20 @@ void RecordStore::encode_deltas(WriteBatch& batch) {
         }
         check_coverage(page, edited.edits);
         if (edited.edits.ranges().empty()) continue;
-        if (const std::tuple of(page.db, page.slot, load_le<uint64_t>(name.data())); open != of) {
+        page.link = page.has_delta ? page.link + 1 : checksum32(bytes);
+        const DeltaLink link{page.link, !std::exchange(page.has_delta, true)};
+        const bool is_page = holds_pages(page.db);
+        if (const std::tuple of(page.db, page.slot, is_page ? load_le<uint64_t>(name.data()) : 0);
+            !is_page || open != of) {
             close();
             open = of;
             writer.begin(std::get<2>(of));
         }
-        page.link = page.has_delta ? page.link + 1 : checksum32(bytes);
-        writer.add(load_le<PageNumber>(name.data() + sizeof(uint64_t)), {page.link, !page.has_delta},
-                   edited.edits.ranges(), bytes);
-        page.has_delta = true;
+        if (is_page)
+            writer.add(load_le<PageNumber>(name.data() + sizeof(uint64_t)), link, edited.edits.ranges(),
+                       bytes);
+        else
+            writer.write_of_key(name, link, edited.edits.ranges(), bytes);
         growth -= page.bytes;
         page.bytes = logged_size(record);
         growth += page.bytes;

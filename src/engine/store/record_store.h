@@ -154,6 +154,10 @@ class RecordStore {
     /// As put() for a page, of which only the difference to `old` is logged if that is much smaller. `bytes`
     /// must not be a view of `old`, and all changes in place must have been passed to touch_page().
     Record* put_page(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old, std::string_view bytes);
+    /// As put() for a cell, of which only `splices` may be logged. They lead from `old` to `value`, which
+    /// must not be a view of `old`. Neither of the two may own pages.
+    Record* put_spliced_cell(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view value,
+                             std::span<const PageSplice> splices);
     /// Changes a part of the value in RAM alone, until touch_value() follows or the change is taken back:
     /// `added` bytes, which the caller then fills, take the place of `removed` ones at `offset`. Returns the
     /// record, which may have moved.

@@ -241,7 +241,8 @@ class StoreIndex {
     const unsigned databases;
     std::unique_ptr<Log> log;
     std::atomic<bool> log_on{false};
-    bool admits_deltas = false;                 // the manifest does
+    bool admits_deltas = false;  // the manifest does
+    bool admits_key_deltas = false;
     std::atomic<bool> logs_deltas{false};       // and the log is on, with an image of each logged page
     std::atomic<uint64_t> dirty_limit{0};       // bytes
     std::atomic<bool> unlogged_changes{false};  // the log holds records that are gone or replaced since

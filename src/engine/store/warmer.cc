@@ -120,6 +120,16 @@ bool Warmer::warm_step(unsigned budget, WorthMemory is_worth) {
     return true;
 }
 
+/// The log's image of a dirty key lacks the later changes. The shard is locked.
+RecordView Warmer::with_deltas(RecordView image, const KeyRef& key) const {
+    if (index_.shards[key.shard()].dirty.size() == 0) return image;
+    if (const Record* const record = index_.resident(image.db, key)) {
+        image.value = record->value();
+        image.value_length = static_cast<uint32_t>(record->value_size());
+    }
+    return image;
+}
+
 void Warmer::visit_stored(const VisitStored& visit) {
     auto& set = SegmentSetWriter::of(*index_.segments);
     std::vector<SegmentInfo> segments = set.list();
@@ -137,7 +147,7 @@ void Warmer::visit_stored(const VisitStored& visit) {
                 ShardLock& lock = records_.shard_lock(one.key.shard());
                 lock.lock();
                 if (records_.refers_to(one.view.db, one.key.slot, one.key.hash, address))
-                    visit(one.view, address);
+                    visit(with_deltas(one.view, one.key), address);
                 lock.unlock();
             }
             ahead.clear();

@@ -22,6 +22,8 @@ class Warmer {
     void visit_stored(const VisitStored& visit);
 
   private:
+    RecordView with_deltas(RecordView image, const KeyRef& key) const;
+
     StoreIndex& index_;
     RecordStore& records_;
     StoreEviction& eviction_;

@@ -12,6 +12,7 @@
 #include "keyspace/load_in_place.h"
 #include "keyspace/page_overlay.h"
 #include "repl/paged/paged_cell.h"
+#include "repl/versions/byte_difference.h"
 #include "types/hash/hash_value.h"
 #include "types/single_server_layouts.h"
 
@@ -202,6 +203,17 @@ void CellStore::note_merge(const KeyRef& key, const Record* old, const CellView*
     cluster_.changed_keys.note_merge(key, stamp_ms(newest));
 }
 
+/// Returns true if the log should get only splices_. A string is usually replaced as a whole, and a very small
+/// cell costs less to log than to compare.
+bool CellStore::find_small_change(const Record& old, const CellView& cell) {
+    constexpr size_t kMaxComparedBytes = 64 << 10;
+    const std::string_view bytes = cell.bytes();
+    if (cell.type() == ValueType::string || bytes.size() < cluster_.least_patched / 2 || bytes.size() > kMaxComparedBytes)
+        return false;
+    return store_.log_enabled() && !old.pending() && !is_paged_cell(bytes) && !is_paged_cell(old.value()) &&
+           bytes.data() != old.value().data() && find_splices(splices_, old.value(), bytes, bytes.size() / 2);
+}
+
 Record* CellStore::write(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                          const CellView& view, const CellView* of_old) {
     if (view.type() != ValueType::string && wants_pages(view, cluster_.least_paged)) {
@@ -226,6 +238,7 @@ Record* CellStore::write(WriteBatch& batch, const KeyRef& key, Record* old, std:
         if (dues.fresh.empty() || dues.fresh.back() != ref) dues.fresh.push_back(ref);
         dues.fresh_count.store(static_cast<uint32_t>(dues.fresh.size()), std::memory_order_relaxed);
     }
+    if (old != nullptr && find_small_change(*old, view)) return store_.put_spliced_cell(batch, key, old, cell, splices_);
     return store_.put(batch, 0, key, old, ValueType::cell, cell, kNoExpiry);
 }
 

@@ -111,11 +111,13 @@ class CellStore {
     /// Returns the head; empty when the cell can't have pages.
     std::string store_pages(WriteBatch& batch, const KeyRef& key, std::string_view whole);
     void account(const KeyRef& key, const CellFacts* before, const CellFacts* after);
+    bool find_small_change(const Record& old, const CellView& cell);
     void count_due_bytes(ShardDues& dues);
     void note_due(const KeyRef& key, const CellFacts* before, const CellFacts* after);
 
     Store& store_;
     ClusterCore& cluster_;
+    std::vector<PageSplice> splices_;  // scratch
 };
 
 }  // namespace torc

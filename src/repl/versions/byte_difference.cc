@@ -53,25 +53,26 @@ struct Meeting {
     size_t run = 0;  // the run's minimum length; 0 if there is none
 };
 
+struct Step {
+    size_t kept = 0, left_out = 0;
+    std::string_view added;
+};
+
 class Comparison {
   public:
     Comparison(std::string_view before, std::string_view after, ChangeShape shape)
         : before_(before), after_(after), shape_(shape), effort_left_(kMinEffort + after.size()) {}
 
-    bool run(std::string& to, size_t limit) {
-        const size_t begin = to.size();
+    /// Stops and returns false when `take(step)` does.
+    bool run(const auto& take) {
         while (!after_.empty()) {
             const size_t kept = common_run(before_, after_);
             pass(kept, kept);
             const Meeting next = after_.empty() ? Meeting{} : find_meeting();
-            if (to.size() - begin + next.added > limit) return false;
-            append_varint(to, kept);
-            append_varint(to, next.left_out);
-            append_varint(to, next.added);
-            to += after_.substr(0, next.added);
+            if (!take(Step{kept, next.left_out, after_.substr(0, next.added)})) return false;
             pass(next.left_out, next.added);
         }
-        return to.size() - begin <= limit;
+        return true;
     }
 
   private:
@@ -148,10 +149,6 @@ class Comparison {
     std::array<uint16_t, 2 * kWidestWindow> places_;
 };
 
-struct Step {
-    size_t kept = 0, left_out = 0;
-    std::string_view added;
-};
 Step read_step(ByteReader& from) {
     Step step;
     step.kept = from.varint();
@@ -177,7 +174,29 @@ bool makes(std::string_view before, std::string_view steps, size_t size) {
 
 bool append_difference(std::string& to, std::string_view before, std::string_view after, ChangeShape shape,
                        size_t limit) {
-    return Comparison(before, after, shape).run(to, limit);
+    return Comparison(before, after, shape).run([&, begin = to.size()](const Step& step) {
+        if (to.size() - begin + step.added.size() > limit) return false;
+        append_varint(to, step.kept);
+        append_varint(to, step.left_out);
+        append_varint(to, step.added.size());
+        to += step.added;
+        return to.size() - begin <= limit;
+    });
+}
+
+bool find_splices(std::vector<PageSplice>& splices, std::string_view before, std::string_view after,
+                  size_t limit) {
+    splices.clear();
+    size_t offset = 0, unused = before.size(), added = 0;
+    const bool is_small = Comparison(before, after, ChangeShape::many_places).run([&](const Step& step) {
+        splices.push_back({offset + step.kept, step.left_out, step.added.size()});
+        offset += step.kept + step.added.size();
+        unused -= step.kept + step.left_out;
+        added += step.added.size();
+        return added <= limit;
+    });
+    if (unused != 0) splices.push_back({offset, unused, 0});
+    return is_small;
 }
 
 bool apply_difference(std::string& to, std::string_view before, std::string_view steps, size_t size) {

@@ -9,6 +9,9 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "engine/format/changed_ranges.h"
 
 namespace torc {
 
@@ -20,6 +23,11 @@ enum class ChangeShape : uint8_t {
 /// Appends the steps. Returns false, with the appended bytes unspecified, if they would exceed `limit` bytes.
 bool append_difference(std::string& to, std::string_view before, std::string_view after, ChangeShape shape,
                        size_t limit);
+
+/// The same difference as splices, in the order in which they apply. Returns false, with `splices`
+/// unspecified, if they would add more than `limit` bytes.
+bool find_splices(std::vector<PageSplice>& splices, std::string_view before, std::string_view after,
+                  size_t limit);
 
 /// Appends the result of applying the steps to `before`. Returns false and changes nothing if they are
 /// malformed or don't give `size` bytes. It allocates no more than both inputs together.

@@ -1,6 +1,7 @@
 #include "tools/restore/shard_weights.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/format/hint_file.h"
 
@@ -17,8 +18,11 @@ constexpr uint64_t kMaxReplayedBytes = uint64_t{8} * (64 << 20);
 }  // namespace
 
 void ShardWeights::count(std::span<const format::HintEntry> entries) {
+    uint64_t changed_hash = 0;
     for (const format::HintEntry& entry : entries) {
         if (entry.slot >= kSlots) continue;
+        // A hint file lists all deltas of a key, side by side.
+        if (is_delta_hint(entry) && std::exchange(changed_hash, entry.hash) == entry.hash) continue;
         Counts& counts = shards_[shard_of(entry.slot)];
         ++(is_delta_hint(entry) ? counts.deltas : counts.records);
         if (entry.expire_at_ms != kNoExpiry || (entry.flags & format::kHintSomeFieldExpires) != 0)

@@ -44,6 +44,20 @@ TEST(ByteDifference, WhatIsTheSameCostsNothing) {
     EXPECT_LE(cost(bytes, bytes, kMany), 5u);
 }
 
+TEST(ByteDifference, SplicesLeadToTheResult) {
+    const std::string before = elements(0, 100);
+    std::vector<PageSplice> splices;
+    for (const std::string& after :
+         {before, elements(1, 101), elements(0, 90), elements(0, 40) + elements(42, 99)}) {
+        ASSERT_TRUE(find_splices(splices, before, after, 100));
+        std::string made = before;
+        for (const PageSplice& each : splices)
+            made.replace(each.offset, each.removed, after, each.offset, each.added);
+        EXPECT_EQ(made, after);
+    }
+    EXPECT_FALSE(find_splices(splices, before, noise(3000), 1500));
+}
+
 TEST(ByteDifference, AChangeInOnePlaceCostsItsSize) {
     const std::string before = noise(1'000'000);
     for (const ChangeShape shape : {kOne, kMany}) {
