@@ -5,11 +5,11 @@
 
 namespace torc {
 
-bool ShardSampler::is_stale(int64_t now_ms) const {
+bool ShardSampler::is_stale(int64_t now_ms, uint64_t min_draws) const {
     constexpr int64_t kMaxAgeMs = 100;
     constexpr uint64_t kWeightPerDraw = 32;
     return !is_valid_ || std::abs(now_ms - taken_ms_) >= kMaxAgeMs ||
-           (!empty() && draws_ > sums_.back() / kWeightPerDraw);
+           (!empty() && draws_ > std::max(min_draws, sums_.back() / kWeightPerDraw));
 }
 
 void ShardSampler::reset(int64_t now_ms) {

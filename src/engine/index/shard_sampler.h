@@ -21,8 +21,9 @@ class ShardSampler {
         ShardId shard = 0;
     };
 
-    /// True after 100 ms, or after so many draws that their evictions may have shifted the weights.
-    bool is_stale(int64_t now_ms) const;
+    /// True after 100 ms, or after so many draws that their evictions may have shifted the weights, but
+    /// `min_draws` at least.
+    bool is_stale(int64_t now_ms, uint64_t min_draws = 0) const;
     void invalidate() { is_valid_ = false; }
     /// Begins an empty snapshot.
     void reset(int64_t now_ms);

@@ -88,6 +88,12 @@ size_t recall_one(RecordStore& store, DbId db, ShardId shard, LogAddress address
 
 }  // namespace
 
+StoreEviction::StoreEviction(StoreIndex& index, RecordStore& records, const Checkpointer& checkpointer,
+                             uint64_t seed)
+    : index_(index), records_(records), checkpointer_(checkpointer) {
+    for (Context& context : contexts_) context.rng = Rng(seed++);
+}
+
 uint64_t StoreEviction::eviction_score(const Record* record, const EvictionChoice::Verdict& verdict,
                                        int64_t now_ms) const {
     using Order = EvictionChoice::Order;
@@ -124,14 +130,15 @@ uint64_t StoreEviction::weight_of(Sampled kind, ShardSampler::Part at, const Pre
 }
 
 std::optional<ShardSampler::Part> StoreEviction::draw_part(Sampled kind, const Pressure& pressure) {
-    ShardSampler& sampler = samplers_[std::to_underlying(kind)];
-    if (!sampler.is_stale(pressure.now_ms)) {
-        // Cold keys can wait for the next snapshot. To miss a resident record could mean -OOM.
-        if (sampler.empty() && kind == Sampled::cold_keys) return std::nullopt;
+    ShardSampler& sampler = pressure.context.samplers[std::to_underlying(kind)];
+    const bool is_cold = kind == Sampled::cold_keys;
+    if (!sampler.is_stale(pressure.now_ms, is_cold ? kShards : 0)) {
         if (!sampler.empty()) {
-            const ShardSampler::Part drawn = sampler.draw(rng_, pressure.is_even);
+            const ShardSampler::Part drawn = sampler.draw(pressure.context.rng, pressure.is_even);
             if (weight_of(kind, drawn, pressure) != 0) return drawn;
         }
+        // Cold keys can wait for the next snapshot. To miss a resident record could mean -OOM.
+        if (is_cold) return std::nullopt;
     }
     sampler.reset(pressure.now_ms);
     for (unsigned number = 0; number < index_.databases; ++number) {
@@ -142,14 +149,14 @@ std::optional<ShardSampler::Part> StoreEviction::draw_part(Sampled kind, const P
             sampler.add({db, shard}, weight_of(kind, {db, shard}, pressure));
     }
     if (sampler.empty()) return std::nullopt;
-    return sampler.draw(rng_, pressure.is_even);
+    return sampler.draw(pressure.context.rng, pressure.is_even);
 }
 
 std::optional<ShardSampler::Part> StoreEviction::pick_part(const Pressure& pressure) {
     // A deletion takes the pages of a large value with its key; a choice may want them unloaded instead.
     if (pressure.policy != MaxmemoryPolicy::noeviction && (pressure.choice == nullptr || !index_.logging()))
         return draw_part(Sampled::keys, pressure);
-    const bool has_pages_first = rng_.one_in(kRoundsForPages);
+    const bool has_pages_first = pressure.context.rng.one_in(kRoundsForPages);
     const auto drawn = draw_part(has_pages_first ? Sampled::pages : Sampled::keys, pressure);
     return drawn ? drawn : draw_part(has_pages_first ? Sampled::keys : Sampled::pages, pressure);
 }
@@ -160,9 +167,9 @@ bool StoreEviction::clean_for_unloading(const SlotIndex& w, Record* record, Pres
     pressure.unwritten = true;
     if (!index_.logging() || !index_.log->has_room() || index_.log->state() != Log::State::ok) return false;
     if (!checkpointer_.has_room_for_images()) return false;
-    records_.begin(batch_, pressure.now_ms);
-    records_.log_whole(batch_, w.shard.dirty.of(record));
-    records_.commit(batch_);
+    records_.begin(pressure.context.batch, pressure.now_ms);
+    records_.log_whole(pressure.context.batch, w.shard.dirty.of(record));
+    records_.commit(pressure.context.batch);
     return true;
 }
 
@@ -189,7 +196,7 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
     using Fate = EvictionChoice::Fate;
     DbSpace* const s = index_.space(db);
     if (s == nullptr) return;
-    const unsigned wanted = samples_;
+    const unsigned wanted = pressure.context.samples;
     unsigned seen = 0;
     auto offer = [&](Record* record, SlotId slot) {
         const EvictionChoice::Verdict verdict = judge(pressure, slot, *record);
@@ -203,7 +210,7 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
             return;
         }
         const uint64_t score = eviction_score(record, verdict, pressure.now_ms);
-        pool_.offer({score, hash64(record->key(), index_.hash_seed), slot, db});
+        pressure.context.pool.offer({score, hash64(record->key(), index_.hash_seed), slot, db});
     };
     if (pressure.only_volatile()) {
         // The wheel lists the keys with a TTL, and hashes with fields that expire. The more of those there
@@ -214,7 +221,7 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
             (wheel == nullptr ? 0 : wheel->size()) / std::max<uint64_t>(part.keys_with_ttl(), 1);
         const uint64_t tries = 2 * uint64_t{wanted} * std::clamp<uint64_t>(dilution, 1, kMaxDilution);
         for (uint64_t i = 0; wheel != nullptr && i < tries && seen < wanted; ++i) {
-            const ExpiryWheel::Ref* ref = wheel->sample(rng_.next());
+            const ExpiryWheel::Ref* ref = wheel->sample(pressure.context.rng.next());
             if (ref == nullptr || index_.space(ref->db()) != s) continue;
             s->tables[ref->slot()].match(ref->hash, [&](IndexEntry entry, HashIndex::Place) {
                 if (!entry.is_cold() && entry.record()->has_expiry()) offer(entry.record(), ref->slot());
@@ -223,27 +230,27 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
         }
         if (seen != 0 || part.table_backed.get() == 0) return;  // the wheel may lack table-backed records
     }
-    const unsigned first =
-        draw_slot({&s->tables[shard * kSlotsPerShard], kSlotsPerShard}, pressure.is_even, rng_);
+    const unsigned first = draw_slot({&s->tables[shard * kSlotsPerShard], kSlotsPerShard}, pressure.is_even,
+                                     pressure.context.rng);
     unsigned buckets = 0;
     for (unsigned i = 0; i < kSlotsPerShard && seen < wanted && buckets < kBucketsPerRound; ++i) {
         const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + (first + i) % kSlotsPerShard);
         HashIndex& table = s->tables[slot];
         if (table.size() == 0) continue;
-        uint64_t position = rng_.below(HashIndex::kEndPosition);
+        uint64_t position = pressure.context.rng.below(HashIndex::kEndPosition);
         while (position < HashIndex::kEndPosition && seen < wanted && buckets < kBucketsPerRound)
             for (Record* const record : gather_resident(table, position, wanted - seen, buckets))
                 offer(record, slot);
     }
 }
 
-/// The caller holds mutex_.
 void StoreEviction::note_for_recall(const Pressure& pressure) {
-    if (pressure.policy == MaxmemoryPolicy::noeviction ||
-        recall_.parts.size() >= std::max<uint64_t>(kMaxRecalled, index_.maxmemory.load() / kMaxmemoryPerNote))
+    if (pressure.policy == MaxmemoryPolicy::noeviction || &pressure.context != contexts_.data() ||
+        pressure.context.recall.parts.size() >=
+            std::max<uint64_t>(kMaxRecalled, index_.maxmemory.load() / kMaxmemoryPerNote))
         return;
     if (const auto drawn = draw_part(Sampled::cold_keys, pressure))
-        recall_.parts.emplace_back(static_cast<DbId>(drawn->db), drawn->shard);
+        pressure.context.recall.parts.emplace_back(static_cast<DbId>(drawn->db), drawn->shard);
 }
 
 /// One round of sampling. Returns false when no shard holds anything that the policy evicts.
@@ -256,6 +263,10 @@ bool StoreEviction::sample_some_part(Pressure& pressure) {
     if (!guard.owns_lock() || index_.space(db) == nullptr) return true;
     sample(db, shard, pressure);
     note_for_recall(pressure);
+    // A poor choice costs only a read if nothing is deleted, and among cold entries each sample is expensive.
+    const ShardCounts& part = index_.space(db)->parts[shard];
+    pressure.context.has_second_victim =
+        pressure.policy == MaxmemoryPolicy::noeviction && part.keys.get() > 2 * part.resident.get();
     return true;
 }
 
@@ -303,7 +314,7 @@ bool StoreEviction::evict_candidate(WriteBatch& batch, const EvictionPool::Candi
         return true;
     }
     if (fate != Fate::goes) return false;
-    if (is_recalled) ++recall_.evicted;
+    if (is_recalled) ++pressure.context.recall.evicted;
     if (pressure.choice != nullptr) {
         pressure.choice->take(candidate.slot, *victim);
         return true;
@@ -317,13 +328,16 @@ bool StoreEviction::evict_candidate(WriteBatch& batch, const EvictionPool::Candi
 }
 
 void StoreEviction::set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsigned samples) {
-    std::lock_guard guard(mutex_);
-    pool_.clear();
-    std::ranges::for_each(samplers_, &ShardSampler::invalidate);
-    recall_ = {};
+    std::vector<std::unique_lock<std::mutex>> guards;
+    for (Context& context : contexts_) {
+        guards.emplace_back(context.mutex);
+        context.pool.clear();
+        std::ranges::for_each(context.samplers, &ShardSampler::invalidate);
+        context.recall = {};
+        context.samples = std::max(1U, samples);
+    }
     rest_.until_used_bytes.store(0, std::memory_order_relaxed);
     index_.policy.store(policy, std::memory_order_relaxed);
-    samples_ = std::max(1U, samples);
     index_.maxmemory.store(maxmemory, std::memory_order_relaxed);
     const auto above = static_cast<int64_t>(maxmemory / (16 * kShards));
     index_.report_above.store(
@@ -342,6 +356,17 @@ bool StoreEviction::eviction_rests(int64_t now_ms) const {
            std::abs(now_ms - rest.since_ms.load(std::memory_order_relaxed)) < kRestMs;
 }
 
+/// Returns null if another thread is evicting, and the writers don't outrun it.
+StoreEviction::Context* StoreEviction::lock_context(uint64_t bound) {
+    for (Context& context : contexts_) {
+        if (context.mutex.try_lock()) return &context;
+        if (records_.used_bytes() <= bound + bound / 16) return nullptr;
+    }
+    Context& context = contexts_[thread_rng().below(contexts_.size())];
+    context.mutex.lock();
+    return &context;
+}
+
 bool StoreEviction::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
                                const OnEvicted& on_evicted, EvictionChoice* choice) {
     const uint64_t bound = index_.maxmemory.load(std::memory_order_relaxed);
@@ -349,20 +374,20 @@ bool StoreEviction::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budge
         return records_.used_bytes() > bound + (choice == nullptr ? 0 : choice->promised_bytes());
     };
     if (bound == 0 || !above()) return true;
-    Pressure pressure{.policy = index_.policy.load(std::memory_order_relaxed), .now_ms = now_ms};
-    const bool unloads = pressure.policy == MaxmemoryPolicy::noeviction;
-    if (!unloads) pressure.choice = choice;
+    const MaxmemoryPolicy policy = index_.policy.load(std::memory_order_relaxed);
+    const bool unloads = policy == MaxmemoryPolicy::noeviction;
     if (unloads && !index_.logging()) return false;
     if (eviction_rests(now_ms)) return rest_.has_room.load(std::memory_order_relaxed);
-    std::unique_lock guard(mutex_, std::try_to_lock);
-    // Another thread is at it. That is enough unless the writers outrun it.
-    if (!guard.owns_lock() && records_.used_bytes() <= bound + bound / 16) return true;
-    if (!guard.owns_lock()) guard.lock();
+    Context* const context = lock_context(bound);
+    if (context == nullptr) return true;
+    const std::lock_guard guard(context->mutex, std::adopt_lock);
+    Pressure pressure{
+        .context = *context, .policy = policy, .choice = unloads ? nullptr : choice, .now_ms = now_ms};
 
     unsigned fruitless = 0;
     while (above() && pressure.handled < budget) {
         if (!unloads && index_.condemned.is_freeing()) return true;  // what was evicted is still being freed
-        const bool has_recalled = !recall_.keys.empty();
+        const bool has_recalled = !context->recall.keys.empty();
         if (fruitless == kRoundsBeforeRest && !has_recalled && begin_rest(records_.stats(), now_ms))
             return rest_.has_room.load(std::memory_order_relaxed);
         // On a cluster, all of a node's own keys are busy while the most evictions are under way.
@@ -375,16 +400,16 @@ bool StoreEviction::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budge
         }
         if (index_.logging() && !unloads && !index_.log->has_room()) return true;
         if (!has_recalled) ++fruitless;
-        if (fruitless == kWeightedRounds) std::ranges::for_each(samplers_, &ShardSampler::invalidate);
+        if (fruitless == kWeightedRounds) std::ranges::for_each(context->samplers, &ShardSampler::invalidate);
         pressure.is_even = fruitless > kWeightedRounds && fruitless % 2 == 1 && !pressure.busy;
         EvictionPool::Candidate candidate;
         if (has_recalled) {
-            candidate = recall_.keys.back();
-            recall_.keys.pop_back();
-        } else if (!sample_some_part(pressure)) {
+            candidate = context->recall.keys.back();
+            context->recall.keys.pop_back();
+        } else if (!std::exchange(context->has_second_victim, false) && !sample_some_part(pressure)) {
             begin_rest(records_.stats(), now_ms);
             return false;
-        } else if (!pool_.take(candidate)) {
+        } else if (!context->pool.take(candidate)) {
             continue;
         }
         StoreShard& shard = index_.shards[shard_of(candidate.slot)];
@@ -411,14 +436,15 @@ bool StoreEviction::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budge
 /// call got evicted, which bounds the reads for keys that the policy spares.
 void StoreEviction::recall_for_eviction(int64_t now_ms, WorthMemory is_worth,
                                         const std::function<Lookup(DbId, ShardId, uint64_t)>& random_entry) {
-    std::unique_lock evicting(mutex_);
-    if (recall_.parts.empty() || recall_.keys.size() >= kMinRecalled) return;
-    const size_t max_reads = std::min(kMaxRecalled, kMinRecalled + 4 * std::exchange(recall_.evicted, 0));
+    Recall& recall = contexts_[0].recall;
+    std::unique_lock evicting(contexts_[0].mutex);
+    if (recall.parts.empty() || recall.keys.size() >= kMinRecalled) return;
+    const size_t max_reads = std::min(kMaxRecalled, kMinRecalled + 4 * std::exchange(recall.evicted, 0));
     const auto first =
-        recall_.parts.end() - static_cast<ptrdiff_t>(std::min(recall_.parts.size(), kMaxRecalled));
-    std::vector<std::pair<DbId, ShardId>> notes(first, recall_.parts.end());
-    recall_.parts.erase(first, recall_.parts.end());
-    Rng rng(rng_.next());
+        recall.parts.end() - static_cast<ptrdiff_t>(std::min(recall.parts.size(), kMaxRecalled));
+    std::vector<std::pair<DbId, ShardId>> notes(first, recall.parts.end());
+    recall.parts.erase(first, recall.parts.end());
+    Rng rng(contexts_[0].rng.next());
     evicting.unlock();
 
     std::vector<EvictionPool::Candidate> keys;
@@ -437,15 +463,15 @@ void StoreEviction::recall_for_eviction(int64_t now_ms, WorthMemory is_worth,
         }
     }
     evicting.lock();
-    recall_.parts.insert(recall_.parts.end(), notes.begin(), notes.end());
-    recall_.keys.insert(recall_.keys.end(), keys.begin(), keys.end());
+    recall.parts.insert(recall.parts.end(), notes.begin(), notes.end());
+    recall.keys.insert(recall.keys.end(), keys.begin(), keys.end());
 }
 
 /// Asks for cold keys as if so many keys had been evicted.
 void StoreEviction::note_displaced_keys(uint64_t keys) {
-    const Pressure pressure{.policy = index_.policy.load(std::memory_order_relaxed)};
+    const Pressure pressure{.context = contexts_[0], .policy = index_.policy.load(std::memory_order_relaxed)};
     for (keys = std::min(keys, index_.maxmemory.load() / kMaxmemoryPerNote); keys != 0; --keys) {
-        const std::lock_guard guard(mutex_);
+        const std::lock_guard guard(pressure.context.mutex);
         note_for_recall(pressure);
     }
 }

@@ -5,6 +5,8 @@
 // an EvictionChoice says which of the two, and deletes. All take samples into the pool and then its best
 // candidates, each looked up again under its shard's lock.
 //
+// One evicting thread is usually enough. When writers outrun it, others join it, each with a pool of its own.
+//
 // store.h has the contracts and thread rules of the calls that Store passes on.
 #pragma once
 
@@ -23,8 +25,7 @@ namespace torc {
 
 class StoreEviction {
   public:
-    StoreEviction(StoreIndex& index, RecordStore& records, const Checkpointer& checkpointer, uint64_t seed)
-        : index_(index), records_(records), checkpointer_(checkpointer), rng_(seed) {}
+    StoreEviction(StoreIndex& index, RecordStore& records, const Checkpointer& checkpointer, uint64_t seed);
 
     void set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsigned samples);
     bool eviction_rests(int64_t now_ms) const;
@@ -35,8 +36,25 @@ class StoreEviction {
     void note_displaced_keys(uint64_t keys);
 
   private:
+    struct Recall {
+        std::vector<std::pair<DbId, ShardId>> parts;  // drawn for their keys on disk
+        std::vector<EvictionPool::Candidate> keys;    // in RAM now; `score` is their access clock
+        size_t evicted = 0;                           // of those, since the last recall
+    };
+    /// The state of one evicting thread, which holds the mutex.
+    struct alignas(64) Context {
+        std::mutex mutex;
+        unsigned samples = 5;
+        std::array<ShardSampler, 3> samplers;  // by Sampled
+        EvictionPool pool;
+        bool has_second_victim = false;  // the pool may give another without a new sample
+        Recall recall;                   // only the first context has any
+        WriteBatch batch;
+        Rng rng{0};
+    };
     /// One evict_step(): by what it goes, and what stood in its way.
     struct Pressure {
+        Context& context;
         MaxmemoryPolicy policy = MaxmemoryPolicy::noeviction;
         EvictionChoice* choice = nullptr;  // null: the policy alone decides
         int64_t now_ms = 0;
@@ -54,11 +72,6 @@ class StoreEviction {
         std::atomic<uint64_t> until_used_bytes{0};
         std::atomic<bool> has_room{false};  // the answer of evict_step() meanwhile
     };
-    struct Recall {
-        std::vector<std::pair<DbId, ShardId>> parts;  // drawn for their keys on disk
-        std::vector<EvictionPool::Candidate> keys;    // in RAM now; `score` is their access clock
-        size_t evicted = 0;                           // of those, since the last recall
-    };
 
     uint64_t eviction_score(const Record* record, const EvictionChoice::Verdict& verdict,
                             int64_t now_ms) const;
@@ -71,6 +84,7 @@ class StoreEviction {
     void note_for_recall(const Pressure& pressure);
     bool sample_some_part(Pressure& pressure);
     Record* find_candidate(const SlotIndex& w, uint64_t hash, HashIndex::Place& place) const;
+    Context* lock_context(uint64_t bound);
     bool begin_rest(const StoreStats& stats, int64_t now_ms);
     bool evict_candidate(WriteBatch& batch, const EvictionPool::Candidate& candidate, bool is_recalled,
                          Pressure& pressure, const OnEvicted& on_evicted);
@@ -79,13 +93,7 @@ class StoreEviction {
     RecordStore& records_;
     const Checkpointer& checkpointer_;
     Rest rest_;
-    alignas(64) std::mutex mutex_;  // guards the following
-    unsigned samples_ = 5;
-    std::array<ShardSampler, 3> samplers_;  // by Sampled
-    EvictionPool pool_;
-    Recall recall_;
-    WriteBatch batch_;
-    Rng rng_;
+    std::array<Context, 16> contexts_;
 };
 
 }  // namespace torc
