@@ -7,6 +7,7 @@ namespace {
 
 // The share of its table that a shard's changes must reach. Write amplification is about the same number.
 constexpr uint64_t kSteadyShare = 5;
+constexpr uint64_t kLoadingShare = 2;
 constexpr uint64_t kDiskShortShare = 16;
 constexpr uint64_t kIdleShare = 16;
 constexpr uint64_t kTidyShare = 128;
@@ -36,6 +37,9 @@ bool is_worth_merging(const ShardLoad& load, const MergeConditions& conditions) 
         return load.changes + load.flushed_entries >
                load.table_entries / (conditions.may_tidy ? kTidyShare : kIdleShare);
     if (conditions.is_disk_short && load.freeable > load.table_entries / kDiskShortShare) return true;
+    // New keys leave nothing dead in the table, so they may wait as long as the index has room.
+    if (load.grows && load.dead_entries * kSteadyShare < load.freeable)
+        return load.freeable >= std::max(4 * kWorthASync, load.table_entries / kLoadingShare);
     return load.freeable >= std::max(kWorthASync, load.table_entries / kSteadyShare);
 }
 

@@ -178,7 +178,9 @@ Result<bool> TableMerger::merge_step(MergeConditions conditions) {
     conditions.is_idle = now_ns - seen_at_ns_ >= kIdleAfterNs;
     conditions.may_tidy = has_merged_under_load_ || now_ns - seen_at_ns_ >= kTidyAfterNs;
     const int64_t every_ns = conditions.is_idle && !conditions.is_eager ? kIdleSurveyEveryNs : kSurveyEveryNs;
-    if (now_ns - surveyed_at_ns_ >= every_ns || surveyed_at_ns_ == 0) plan(conditions, now_ns);
+    // During a job, a survey only tells whether writers must wait.
+    if (now_ns - surveyed_at_ns_ >= (job_ && !lags_ ? 4 : 1) * every_ns || surveyed_at_ns_ == 0)
+        plan(conditions, now_ns);
     if (!job_) return false;
     auto stepped = job_step();
     if (stepped) return true;

@@ -27,6 +27,13 @@ TEST(MergePolicy, TakesShardsWhoseColdEntriesReachAFifthOfTheirTables) {
         (ShardList{3, 1}));
 }
 
+TEST(MergePolicy, LetsNewKeysReachHalfOfTheirTable) {
+    std::vector<ShardLoad> loads{cold_load(4999, 10'000), cold_load(5000, 10'000), cold_load(2000, 10'000)};
+    for (ShardLoad& load : loads) load.grows = true;
+    loads[2].dead_entries = 1000;
+    EXPECT_EQ(planned(loads), (ShardList{1, 2}));
+}
+
 TEST(MergePolicy, AddsNoTablesForAFewKeysOrWhenItMayNot) {
     EXPECT_EQ(planned({cold_load(10'000, 0)}), ShardList{});
     EXPECT_EQ(planned({cold_load(20'000, 0)}), ShardList{0});
