@@ -161,6 +161,11 @@ struct Log::Core {
 
     /// The segment's file, made when it isn't there yet. Only by the flusher.
     Result<std::shared_ptr<File>> file_of(LogSegment& segment);
+    [[gnu::noinline]] void add_spare_chunk() {
+        LogBuffer::Memory chunk = LogBuffer::map_chunk();
+        const std::lock_guard guard(lock);
+        buffer.add_spare(std::move(chunk));
+    }
     void notify() {
         if (on_progress) on_progress();
     }
@@ -283,7 +288,9 @@ Lsn Log::append(LogBatch& batch, int64_t now_ms) {
     segment.highest_lsn = last;
     last_lsn_.store(last, std::memory_order_release);
     add_buffered(static_cast<int64_t>(segment.appended - buffered_from));
+    const bool needs_spare = core.buffer.asks_for_spare();
     core.lock.unlock();
+    if (__builtin_expect(needs_spare, 0)) core.add_spare_chunk();
     return last;
 }
 
@@ -420,9 +427,11 @@ bool Log::write_buffer() {
         LogSegment& segment = *peeked.segment;
         uint64_t bytes;
         Lsn lowest, highest;
+        std::vector<LogBuffer::Memory> surplus;
         {
             const std::lock_guard guard(core.lock);
             core.buffer.consume(peeked);
+            surplus = core.buffer.take_surplus();
             add_buffered(-static_cast<int64_t>(peeked.bytes));
             segment.written = bytes = peeked.offset + peeked.bytes;
             if (peeked.lsn != 0) segment.written_lsn = peeked.lsn;

@@ -18,27 +18,36 @@ constexpr size_t kMaxSpare = 4;
 
 LogBuffer::~LogBuffer() {
     for (Chunk& chunk : chunks_)
-        if (chunk.moved.empty()) munmap(chunk.data, kChunkBytes);
-    for (char* data : spare_) munmap(data, kChunkBytes);
+        if (chunk.moved.empty()) Unmap()(chunk.data);
+}
+
+void LogBuffer::Unmap::operator()(char* data) const {
+    munmap(data, kChunkBytes);
 }
 
 // From the kernel rather than the allocator: a burst must not leave its mark on the heap.
-char* LogBuffer::take_memory() {
-    if (!spare_.empty()) {
-        char* data = spare_.back();
-        spare_.pop_back();
-        return data;
-    }
+LogBuffer::Memory LogBuffer::map_chunk() {
     void* data = mmap(nullptr, kChunkBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     TORC_CHECK(data != MAP_FAILED);
-    return static_cast<char*>(data);
+    return Memory(static_cast<char*>(data));
 }
 
-void LogBuffer::give_memory(char* data) {
-    if (spare_.size() < kMaxSpare)
-        spare_.push_back(data);
-    else
-        munmap(data, kChunkBytes);
+char* LogBuffer::take_memory() {
+    if (spare_.empty()) return map_chunk().release();
+    char* const data = spare_.back().release();
+    spare_.pop_back();
+    return data;
+}
+
+void LogBuffer::add_spare(Memory chunk) {
+    spare_.push_back(std::move(chunk));
+    has_asked_ = false;
+}
+
+std::vector<LogBuffer::Memory> LogBuffer::take_surplus() {
+    std::vector<Memory> surplus;
+    for (; spare_.size() > kMaxSpare; spare_.pop_back()) surplus.push_back(std::move(spare_.back()));
+    return surplus;
 }
 
 LogBuffer::Chunk& LogBuffer::open_chunk(const std::shared_ptr<LogSegment>& segment, uint64_t offset) {
@@ -118,7 +127,7 @@ void LogBuffer::consume(const Peeked& peeked) {
         if (chunk.unwritten() != 0) return;  // appended to meanwhile
         chunk.lsn = 0;
         if (chunks_.size() == 1 && chunk.moved.empty()) return;  // kept for what comes next
-        if (chunk.moved.empty()) give_memory(chunk.data);
+        if (chunk.moved.empty()) spare_.emplace_back(chunk.data);
         chunks_.pop_front();
         if (left == 0 && (chunks_.empty() || chunks_.front().unwritten() != 0)) return;
     }

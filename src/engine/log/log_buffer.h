@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/types.h"
@@ -69,6 +70,20 @@ class LogBuffer {
         return chunks_.empty() || (chunks_.size() == 1 && chunks_.front().unwritten() == 0);
     }
 
+    // ---- The caller maps and unmaps chunks without the lock. append() maps one only if it has no spare.
+    struct Unmap {
+        void operator()(char* data) const;
+    };
+    using Memory = std::unique_ptr<char, Unmap>;
+    static Memory map_chunk();
+    /// True once when the last chunk is filling up, and there is no spare. The caller then adds one.
+    bool asks_for_spare() {
+        return spare_.empty() && chunks_.back().end > kChunkBytes / 2 && !std::exchange(has_asked_, true);
+    }
+    void add_spare(Memory chunk);
+    /// Returns the spares that a burst has left.
+    std::vector<Memory> take_surplus();
+
   private:
     struct Chunk {
         std::shared_ptr<LogSegment> segment;
@@ -83,10 +98,10 @@ class LogBuffer {
 
     Chunk& open_chunk(const std::shared_ptr<LogSegment>& segment, uint64_t offset);
     char* take_memory();
-    void give_memory(char* data);
 
     std::deque<Chunk> chunks_;
-    std::vector<char*> spare_;
+    std::vector<Memory> spare_;
+    bool has_asked_ = false;
 };
 
 }  // namespace torc
