@@ -43,12 +43,10 @@ void delex(Call& call) {
 
 /// DELIFEQ key value
 void delifeq(Call& call) {
-    const auto large = find_in_parts(call, call.args[1], Keyspace::kUsed);
-    if (large && large->text.size() != call.args[2].size()) return call.reply.integer(0);
-    const auto value = find_string_to_change(call, call.args[1]);
-    if (!value) return;
-    call.reply.integer(value->exists && value->bytes == call.args[2] && call.keys.erase(call.args[1]) ? 1
-                                                                                                      : 0);
+    const std::string_view key = call.args[1];
+    const auto value = look_without_bytes(call.keys, key, Keyspace::kUsed);
+    if (value && value->type != ValueType::string) return call.reply.error(errors::kWrongType);
+    call.reply.integer(has_string(call, key, call.args[2]) && call.keys.erase(key) ? 1 : 0);
 }
 
 struct ManyOptions {

@@ -12,15 +12,14 @@ namespace {
 
 constexpr size_t kDigestChars = 16;
 
-/// Reads the pages of a large string only if the lengths are equal.
+}  // namespace
+
 bool has_string(Call& call, std::string_view key, std::string_view wanted) {
     const auto large = find_in_parts(call, key, Keyspace::kNoTrace);
     if (large && large->text.size() != wanted.size()) return false;
     const auto current = call.keys.look(key, Keyspace::kNoTrace);
     return current && current->bytes == wanted;
 }
-
-}  // namespace
 
 std::string value_digest(std::string_view bytes) {
     return fmt::format("{:016x}", hash64(bytes, 0));

@@ -12,6 +12,9 @@ namespace torc {
 /// Returns the reply of DIGEST: XXH3 as 16 hexadecimal digits.
 std::string value_digest(std::string_view bytes);
 
+/// The key holds a string or is missing. Reads the pages of a large string only if the lengths are equal.
+bool has_string(Call& call, std::string_view key, std::string_view wanted);
+
 class ValueCondition {
   public:
     /// False when the word is none of the four.
