@@ -1,4 +1,5 @@
 // The statistics, logs and node commands of a node that forwards its clients' commands.
+#include "node/local/core/node_core.h"
 #include "tests/sim/cluster_modes_fixture.h"
 
 namespace torc {
@@ -85,6 +86,21 @@ class ForwardingNode : public ClusterModesFixture {
         EXPECT_EQ(ask(b_, "INCR {t}paused"), ":1\r\n");
     }
 
+    void expect_a_script_without_writes_to_pass_a_pause() {
+        const std::string sha = ask(b_, "SCRIPT LOAD \"#!lua flags=no-writes\\nreturn 5\"").substr(5, 40);
+        ask(a_, "CLIENT PAUSE 60000 WRITE");
+        EXPECT_EQ(ask(b_, "EVALSHA " + sha + " 1 {t}a"), ":5\r\n");
+        ask(a_, "CLIENT UNPAUSE");
+    }
+
+    void expect_the_coordinator_to_refuse_what_it_has_removed() {
+        RenamedCommands& renamed = cluster_.machine(a_).process->node().core().renamed;
+        renamed = *RenamedCommands::parse("debug");
+        EXPECT_THAT(ask(connect(b_), {"MULTI", "SET {t}o 1", "DEBUG OBJECT {t}o", "EXEC"}),
+                    has("-EXECABORT"));
+        renamed = {};
+    }
+
     void expect_limits_to_reach_the_coordinator() {
         EXPECT_EQ(ask(connect(b_), {"CONFIG SET zset-max-ziplist-entries 0 timeout 77", "ZADD {t}z 1 m",
                                     "OBJECT ENCODING {t}z"}),
@@ -156,6 +172,8 @@ TEST_P(ForwardingNode, AnswersForItsOwnClients) {
     expect_node_commands_to_stay();
     expect_debug_to_run_within_its_transaction();
     expect_to_wait_for_a_paused_coordinator();
+    expect_a_script_without_writes_to_pass_a_pause();
+    expect_the_coordinator_to_refuse_what_it_has_removed();
     expect_limits_to_reach_the_coordinator();
     expect_evalsha_to_stay_evalsha();
     expect_remote_refusals_to_count_as_rejected();

@@ -79,6 +79,18 @@ TEST_F(KeyLevelsRouting, ACommandThatBlockedBeforeASwitchIsServedByAnyLeader) {
     EXPECT_THAT(read(pop), EndsWith(bulk("job")));
 }
 
+TEST_F(KeyLevelsRouting, APopThatIsServedAsASwitchEndsIsNoLongerBlocked) {
+    const std::string key = "lock:{" + keys_of({0}, 1).front() + "}";
+    const Connection pop = connect(0), push = connect(0);
+    const std::string id = std::to_string(std::stoull(ask(pop, {"CLIENT ID"}).substr(1)));
+    write(pop, {"BLPOP " + key + " 0"});
+    write(connect(0), {"TORC.RING LINEARIZABLE ADD lock:"});
+    ASSERT_TRUE(run_until(15 * kS, [&] { return ring(0).level_switch.has_value(); }));
+    write(push, {"RPUSH " + key + " job"});
+    EXPECT_THAT(read(pop), EndsWith(bulk("job")));
+    EXPECT_EQ(ask(0, "CLIENT UNBLOCK " + id), ":0\r\n");
+}
+
 TEST_F(KeyLevelsRouting, AWriteThatIsForwardedAsASwitchBeginsWaitsForIt) {
     const std::string key = "lock:{" + keys_of({0}, 1).front() + "}";
     const Connection client = connect(1);

@@ -291,6 +291,15 @@ class CachingClients : public ClusterModesFixture {
         ask(client, {"EXISTS {t}k", "BLPOP {t}never 0", "PING"});
         EXPECT_EQ(after_write(client), invalidation_);
     }
+    void expect_a_read_before_a_pop_to_precede_its_invalidation() {
+        const Connection client = caching(a_, ""), writer = connect(a_);
+        for (const unsigned replica : {b_, c_}) cluster_.net.set_clog(replica, a_, 20 * kMs);
+        write(client, {"SET {t}other 1", "GET {t}k", "BLPOP {t}never 0"});
+        cluster_.run_for(5 * kMs);
+        write(writer, {"SET {t}k v"});
+        EXPECT_EQ(read(client), ok_ + bulk("v") + invalidation_);
+        for (const unsigned replica : {b_, c_}) cluster_.net.set_clog(replica, a_, 0);
+    }
     void expect_opt_in_with_redirect(unsigned machine) {
         const Connection target = connect(machine);
         const std::string id = std::to_string(std::stoull(ask(target, {"CLIENT ID"}).substr(1)));
@@ -317,6 +326,7 @@ TEST_P(CachingClients, HearOfEachChangeOnce) {
         expect_a_move_to_reply_before_its_invalidation(machine);
         expect_invalidations_while_blocked(machine);
     }
+    expect_a_read_before_a_pop_to_precede_its_invalidation();
     const Connection client = caching(b_, "");
     cluster_.freeze(a_);
     EXPECT_THAT(read(client, 5 * kS), testing::StartsWith(">2\r\n" + bulk("invalidate") + "_\r\n"))
