@@ -6,13 +6,14 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kOutsideHeapBytes = 20 << 20;  // code, stacks and the heap of an empty server
+constexpr uint64_t kHalfMarginBytes = 5 << 20;    // of the fixed margin between the goal and the bound
 constexpr uint64_t kMinGapsBytes = 2 << 20;
 constexpr int64_t kLookEveryUs = 100'000;
 constexpr int64_t kLookNearLimitUs = 20'000;
 constexpr int64_t kMinWorkUs = 10, kMinRestUs = 200;  // a step that meets a lock ends at once
 constexpr int64_t kWasteLastsUs = 3'000'000;
 // After work, the thread rests for so many times as long.
-constexpr int64_t kRestAfterRelease = 10, kRestInPass = 4, kRestAfterPass = 20;
+constexpr int64_t kRestAfterRelease = 10, kLongRestAfterRelease = 200, kRestInPass = 4, kRestAfterPass = 20;
 
 /// Unused bytes in pages that are partly used.
 uint64_t gaps_of(const AllocatorUse& use) {
@@ -29,7 +30,12 @@ int64_t ResidentLimit::step(uint64_t maxmemory_bytes) {
     const uint64_t resident = process_.resident_bytes();
     const bool is_near = maxmemory_bytes != 0 && resident > maxmemory_bytes;
     const bool is_urgent = is_near && resident > resident_goal_for(maxmemory_bytes);
-    if (is_urgent) release(resident_goal_for(maxmemory_bytes));
+    if (is_urgent) {
+        // A busy cache reuses released pages at once, so frequent releases pay only close to the bound.
+        const uint64_t goal = resident_goal_for(maxmemory_bytes);
+        const bool is_halfway = resident > goal + maxmemory_bytes / 16 + kHalfMarginBytes;
+        release(goal, is_halfway ? kRestAfterRelease : kLongRestAfterRelease);
+    }
     if (is_in_pass_) return continue_pass(is_urgent);
 
     const AllocatorUse use = process_.allocator_use();
@@ -46,7 +52,7 @@ int64_t ResidentLimit::step(uint64_t maxmemory_bytes) {
         return 0;
     }
     if (has_lasted) {
-        release(resident_goal_for(use.allocated));
+        release(resident_goal_for(use.allocated), kRestAfterRelease);
         wasteful_since_us_.reset();
     }
     return is_near ? kLookNearLimitUs : kLookEveryUs;
@@ -73,11 +79,12 @@ int64_t ResidentLimit::continue_pass(bool is_urgent) {
     return std::clamp(work_us * kRestInPass, kMinRestUs, kLookNearLimitUs);
 }
 
-void ResidentLimit::release(uint64_t goal_bytes) {
+void ResidentLimit::release(uint64_t goal_bytes, int64_t rest_factor) {
     const int64_t began_us = now_us();
-    if (began_us < next_release_us_) return;
+    if (began_us < released_us_ + std::min(release_work_us_ * rest_factor, kWasteLastsUs)) return;
     process_.release_down_to(goal_bytes);
-    next_release_us_ = now_us() + std::min((now_us() - began_us) * kRestAfterRelease, kWasteLastsUs);
+    released_us_ = now_us();
+    release_work_us_ = released_us_ - began_us;
 }
 
 }  // namespace torc

@@ -35,12 +35,12 @@ class ResidentLimit {
     int64_t now_us() const { return clock_.monotonic_ns() / 1000; }
     bool is_worth_a_pass(const AllocatorUse& use) const;
     int64_t continue_pass(bool is_urgent);
-    void release(uint64_t goal_bytes);
+    void release(uint64_t goal_bytes, int64_t rest_factor);
 
     const Process process_;
     const Clock& clock_;
     std::optional<int64_t> wasteful_since_us_;
-    int64_t next_release_us_ = 0;
+    int64_t released_us_ = 0, release_work_us_ = 0;
     bool is_in_pass_ = false;
     int64_t pass_began_us_ = 0, pass_ended_us_ = 0;
     uint64_t min_gaps_bytes_ = 0;  // since the last pass ended

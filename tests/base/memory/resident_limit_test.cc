@@ -35,6 +35,7 @@ class ResidentLimitTest : public testing::Test, public Clock {
         {[this] { return resident(); }, [this] { return AllocatorUse{allocated_, allocated_ + gaps_, 0}; },
          [this](uint64_t) {
              ++releases_;
+             now_us_ += 2000;
              free_ = 0;
          },
          [this] { return defragment_step(); }},
@@ -55,6 +56,15 @@ TEST_F(ResidentLimitTest, NearTheBoundItActsAtOnce) {
     free_ = 20 * kMb;
     run(500, 1000 * kMb);
     EXPECT_EQ(resident(), 1012 * kMb);
+}
+
+TEST_F(ResidentLimitTest, ReleasesAreFrequentOnlyCloseToTheBound) {
+    allocated_ = 82 * kMb;
+    run(10'000, 64 * kMb);
+    EXPECT_NEAR(releases_, 25, 5);
+    allocated_ = 92 * kMb;
+    run(10'000, 64 * kMb);
+    EXPECT_GT(releases_, 400U);
 }
 
 TEST_F(ResidentLimitTest, WithoutALimitOnlyLastingWasteGoesBack) {
