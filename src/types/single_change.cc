@@ -8,6 +8,7 @@
 
 #include "base/bytes/byte_reader.h"
 #include "base/bytes/coding.h"
+#include "base/bytes/common_prefix.h"
 #include "base/bytes/varint.h"
 #include "types/hash/hash_value.h"
 #include "types/hash/set_value.h"
@@ -23,20 +24,6 @@ namespace {
 constexpr size_t kCountAt = 1, kEntriesAt = 5;
 constexpr unsigned kSetOfStrings = 4, kIntegerWidthShift = 3;  // in a set's layout
 constexpr unsigned kOneGoes = 1, kOneComes = 2;                // in a description
-
-size_t common_prefix(std::string_view a, std::string_view b) {
-    const size_t end = std::min(a.size(), b.size());
-    size_t at = 0;
-    const auto differ = [&](size_t offset) {
-        return load_le<uint64_t>(&a[at + offset]) ^ load_le<uint64_t>(&b[at + offset]);
-    };
-    while (at + 32 <= end && (differ(0) | differ(8) | differ(16) | differ(24)) == 0) at += 32;
-    for (; at + 8 <= end; at += 8)
-        if (const uint64_t differs = differ(0); differs != 0)
-            return at + static_cast<size_t>(std::countr_zero(differs)) / 8;
-    while (at < end && a[at] == b[at]) ++at;
-    return at;
-}
 
 struct Entry {
     std::string_view name;

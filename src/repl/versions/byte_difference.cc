@@ -1,5 +1,5 @@
-// Both byte strings are walked side by side. At a mismatch, the next common run is sought first at the same
-// offset, then within windows that grow with the change. Collections repeat themselves, so the longest common
+// Both byte strings are walked side by side. At a mismatch, the next common run is sought first
+// nearby, then within windows that grow with the change. Collections repeat themselves, so the longest common
 // run wins, not the nearest.
 #include "repl/versions/byte_difference.h"
 
@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "base/bytes/coding.h"
+#include "base/bytes/common_prefix.h"
 #include "repl/versions/varint.h"
 
 namespace torc {
@@ -18,23 +19,13 @@ namespace {
 constexpr size_t kMinRun = 16;
 /// A common run of this length is no coincidence.
 constexpr size_t kLongRun = 1024;
+/// A probe finds shifts of up to this distance, and needs no search if its run has this length.
+constexpr size_t kProbeDistance = 32, kConvincingRun = 64;
 /// The search at the same offset passes this many overwritten bytes.
 constexpr size_t kNear = 24;
 constexpr size_t kFirstWindow = 128, kWidestWindow = 4096;
 /// The search budget, in bytes of windows. Data that has changed everywhere isn't worth more.
 constexpr size_t kMinEffort = 4096;
-
-/// The length of the common prefix, up to `limit`.
-size_t common_run(std::string_view a, std::string_view b, size_t limit = SIZE_MAX) {
-    const size_t end = std::min({a.size(), b.size(), limit});
-    size_t at = 0;
-    for (; at + 8 <= end; at += 8) {
-        const uint64_t differs = load_le<uint64_t>(a.data() + at) ^ load_le<uint64_t>(b.data() + at);
-        if (differs != 0) return at + static_cast<size_t>(std::countr_zero(differs)) / 8;
-    }
-    while (at < end && a[at] == b[at]) ++at;
-    return at;
-}
 
 size_t common_end(std::string_view a, std::string_view b) {
     const size_t end = std::min(a.size(), b.size());
@@ -65,10 +56,10 @@ class Comparison {
 
     /// Stops and returns false when `take(step)` does.
     bool run(const auto& take) {
-        while (!after_.empty()) {
-            const size_t kept = common_run(before_, after_);
+        for (Meeting next; !after_.empty();) {
+            const size_t kept = next.run + common_prefix(before_.substr(next.run), after_.substr(next.run));
             pass(kept, kept);
-            const Meeting next = after_.empty() ? Meeting{} : find_meeting();
+            next = after_.empty() ? Meeting{} : find_meeting();
             if (!take(Step{kept, next.left_out, after_.substr(0, next.added)})) return false;
             pass(next.left_out, next.added);
         }
@@ -85,7 +76,7 @@ class Comparison {
         Meeting best;
         if (shape_ == ChangeShape::one_place)
             best = find_written_over();
-        else
+        else if (best = probe(); best.run < kConvincingRun)
             best = search();
         if (best.run >= kMinRun) return best;
         const size_t end = common_end(before_, after_);
@@ -98,6 +89,23 @@ class Comparison {
             if (std::memcmp(before_.data() + past, after_.data() + past, kMinRun) == 0)
                 return {past, past, kMinRun};
         return {};
+    }
+
+    /// Most changes are short. This looks for a single word from behind such a change, which needs no table.
+    Meeting probe() const {
+        Meeting best;
+        for (const size_t at : {kProbeDistance, 2 * kProbeDistance, 3 * kProbeDistance}) {
+            if (at + kGram > after_.size() || best.run >= kConvincingRun) break;
+            const auto word = load_le<uint64_t>(&after_[at]);
+            const size_t end = std::min(at + kProbeDistance + kGram, before_.size());
+            for (size_t old = at - kProbeDistance; old + kGram <= end && best.run < kLongRun; ++old) {
+                if (load_le<uint64_t>(&before_[old]) != word) continue;
+                const size_t back = common_end(before_.substr(0, old), after_.substr(0, at));
+                const size_t run = back + common_prefix(before_.substr(old), after_.substr(at), kLongRun);
+                if (run > best.run) best = {old - back, at - back, run};
+            }
+        }
+        return best;
     }
 
     Meeting search() {
@@ -136,7 +144,7 @@ class Comparison {
         for (size_t at = 0; at < new_end && at + kGram <= after_.size(); ++at) {
             const size_t old = places_[place_of(after_.data() + at, places)];
             if (old == kNone || !may_be_longer(old, at, best.run)) continue;
-            const size_t run = common_run(before_.substr(old), after_.substr(at), kLongRun);
+            const size_t run = common_prefix(before_.substr(old), after_.substr(at), kLongRun);
             if (run <= best.run) continue;
             best = {old, at, run};
             if (run >= kLongRun) return;
