@@ -1,5 +1,8 @@
 #include "node/local/dispatch/command_keys.h"
 
+#include <algorithm>
+#include <span>
+
 #include "commands/command_table.h"
 #include "keyspace/load_in_place.h"
 #include "node/local/core/command_databases.h"
@@ -58,6 +61,15 @@ void want_if_cold(WorkerCore& worker, ClientCore& client, DbId db, const KeyRef&
     client.fetch.want_key(db, key, found.address);
 }
 
+/// Lets the cache misses of many keys overlap.
+void prefetch_keys(const Store& store, DbId db, std::span<const KeyRef> keys) {
+    constexpr size_t kMaxPrefetchedKeys = 512;  // more would push the first out of the processor's cache
+    keys = keys.first(std::min(keys.size(), kMaxPrefetchedKeys));
+    for (const KeyRef& key : keys) store.prefetch_table(db, key);
+    for (const KeyRef& key : keys) store.prefetch_bucket(db, key);
+    for (const KeyRef& key : keys) store.prefetch_record(db, key);
+}
+
 }  // namespace
 
 bool make_plan(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args) {
@@ -76,6 +88,7 @@ bool make_plan(WorkerCore& worker, const ClientCore& client, const CommandSpec& 
 
 bool keys_are_resident(WorkerCore& worker, ClientCore& client, bool other_dbs) {
     Store& store = worker.run.store;
+    if (worker.run.known.size() > 2) prefetch_keys(store, stored_db(worker, *client.state), worker.run.known);
     // Such records aren't pinned. So after a first round they are fetched, or eviction could undo each round.
     unsigned cached_reads = client.fetch.idle() ? kMaxCachedReads : 0;
     for (const KeyRef& key : worker.run.known) {
