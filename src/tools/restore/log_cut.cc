@@ -70,10 +70,10 @@ Result<HintedSegment> write_hints(const FileToLink& source, const ManifestSegmen
     if (!scan->flaws.empty() && !source.file->has_damage)
         return fail(ErrorKind::corrupt, describe(scan->flaws.front(), source.file->path));
     HintedSegment hinted{{whole.id, *bytes, scan->lowest_lsn, scan->highest_lsn, whole.origin}, {}, {}};
-    hinted.weights.count(scan->entries);
     if (const auto found = find_homes(**file, *scan, base.directory_id, hinted); !found)
         return fail(found.error());
     sort_hints(scan->entries);
+    hinted.weights.count(scan->entries);
     const HintSummary summary{whole.id, scan->entries.size(), scan->lowest_lsn, scan->highest_lsn, *bytes};
     const auto written = write_hint_file(scratch_disk(), path_in(directory, hint_file_name(whole.id)),
                                          summary, base.directory_id, scan->entries);

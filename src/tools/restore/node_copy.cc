@@ -60,25 +60,35 @@ Result<void> NodeCopy::walk(const Visit& visit, const std::function<void(double)
     return {};
 }
 
-std::vector<std::vector<uint32_t>> NodeCopy::list_log() {
-    std::vector<std::vector<uint32_t>> places;
-    const KeyCursor::Visit add = [&places](const WalkedKey& key) {
+NodeCopy::IndexedKeys NodeCopy::list_index() {
+    IndexedKeys keys;
+    unsigned slot = 0;
+    const KeyCursor::Visit add = [&](const WalkedKey& key) {
+        if (key.record != nullptr) {
+            RecordView& view = keys.in_memory.emplace_back(key);
+            view.slot = static_cast<SlotId>(slot);
+            view.value_length = static_cast<uint32_t>(key.value.size());
+            return;
+        }
         const LogAddress address = key.address;
-        if (address.place() >= places.size()) places.resize(address.place() + size_t{1});
-        places[address.place()].push_back(static_cast<uint32_t>(address.byte_offset() / LogAddress::kUnit));
+        if (address.place() >= keys.places.size()) keys.places.resize(address.place() + size_t{1});
+        keys.places[address.place()].push_back(
+            static_cast<uint32_t>(address.byte_offset() / LogAddress::kUnit));
     };
     for (unsigned db = 0; db < logical_.size(); ++db) {
         if (store_->table(static_cast<SpaceId>(db), 0) == nullptr) continue;
-        for (unsigned slot = shards_.first * kSlotsPerShard; slot < shards_.end * kSlotsPerShard; ++slot)
+        for (slot = shards_.first * kSlotsPerShard; slot < shards_.end * kSlotsPerShard; ++slot)
             KeyCursor(*store_, static_cast<DbId>(db)).walk_index(static_cast<SlotId>(slot), add);
     }
-    return places;
+    return keys;
 }
 
 /// Listing the index and sorting it spares a cache miss for each record, and the reading of dead ones.
 Result<void> NodeCopy::walk_log(const Visit& visit, const std::function<void(double)>& progress) {
     constexpr size_t kAddressesAtOnce = 16384;
-    std::vector<std::vector<uint32_t>> places = list_log();
+    auto [in_memory, places] = list_index();
+    for (const RecordView& key : in_memory)
+        if (auto visited = visit(key); !visited) return visited;
     KeyCursor cursor(*store_);
     Result<void> visited;
     for (uint32_t place = 0; place < places.size() && visited; ++place) {
@@ -133,9 +143,11 @@ KeyCopy NodeCopy::copy_of(const RecordView& record) {
 
 std::optional<KeyCopy> NodeCopy::find(DbId db, SlotId slot, std::string_view name) {
     const KeyRef key{name, hash64(name, store_->hash_seed()), slot};
-    // Only pages are ever in memory here.
     for (std::vector<LogAddress> of_others;;) {
         const Lookup found = store_->lookup_except(db, key, of_others);
+        if (const Record* const record = found.record)
+            return KeyCopy{
+                this, db, slot, record->type(), std::string(record->value()), record->expire_at_ms(), false};
         if (found.state != Lookup::State::cold) return std::nullopt;
         const auto stored = store_->read(db, key, found.address);
         if (!stored) return KeyCopy{this, db, slot, {}, {}, kNoExpiry, true};

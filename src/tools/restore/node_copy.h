@@ -54,8 +54,13 @@ class NodeCopy {
   private:
     NodeCopy(std::unique_ptr<Store> store, ShardRange shards) : store_(std::move(store)), shards_(shards) {}
 
-    /// The addresses of the keys in the log, by their places. Each is an offset in LogAddress::kUnit.
-    std::vector<std::vector<uint32_t>> list_log();
+    struct IndexedKeys {
+        std::vector<RecordView> in_memory;  // those that the store has rebuilt from deltas
+        /// The addresses of the others, by their places in the log. Each is an offset in LogAddress::kUnit.
+        std::vector<std::vector<uint32_t>> places;
+    };
+
+    IndexedKeys list_index();
     Result<void> walk_log(const Visit& visit, const std::function<void(double)>& progress);
     Result<void> read_noted(KeyCursor& cursor, const Visit& visit);
     Result<void> walk_table(ShardId shard, const Visit& visit);

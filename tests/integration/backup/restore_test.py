@@ -107,6 +107,16 @@ class Short(RestoreCase):
         self.assertEqual(target.call("FCALL", "one", 0), 1)
         self.assertEqual(os.listdir(self.scratch), [])
 
+    def test_keys_whose_changes_are_logged_as_deltas(self):
+        source = self.cluster("source", 2, *RETAINING).nodes[0]
+        self.run_all(source, [("ZADD", f"limit:{n % 10}", n, f"request-{n:08}") for n in range(700)])
+        self.assertEqual(source.field("dirty_pages"), "10")
+        self.backup(source)
+        target = self.node("target")
+        self.fill(target, 20, "limit:")
+        self.restore(target, "--replace", "--delete-others")
+        self.expect("small sorted sets", target, contents(source))
+
     def test_a_server_gets_another_moment_only_if_that_is_allowed(self):
         node = self.node("node")
         node.call("SET", "key", "old")
