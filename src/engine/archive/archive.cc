@@ -67,6 +67,10 @@ void Archive::open(bool has_gaps) {
     const auto manifest = load_manifest(disk_, segments_.directory());
     if (const Chain* chain = live_chain(); chain && (!manifest || chain->end().lsn != manifest->sealed_lsn))
         end_chain("a later part of the log is gone");
+    // An older tool would accept the old base, and skip the records that it doesn't know.
+    if (const Chain* chain = live_chain();
+        chain && !chain->bases.empty() && chain->bases.back().manifest.version < manifest->version)
+        end_chain("the directory has a newer format");
     remove_unnamed();
 }
 

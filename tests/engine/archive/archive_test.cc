@@ -8,6 +8,7 @@
 #include "engine/check/directory_check.h"
 #include "engine/check/directory_files.h"
 #include "engine/check/directory_repair.h"
+#include "engine/log/segment_set_writer.h"
 #include "tests/engine/archive/archived_store.h"
 
 namespace torc {
@@ -186,6 +187,17 @@ TEST_F(ArchiveTest, NotesHoldFromTheirTimeAndOutlastARestart) {
     EXPECT_EQ(node.chain().functions.size(), 2U);
     EXPECT_EQ(note_at(node.chain().functions, now_ms + 2), "one");
     EXPECT_EQ(note_at(node.chain().functions, now_ms + 3), "two");
+}
+
+TEST_F(ArchiveTest, ANewerFormatBeginsANewChain) {
+    const uint64_t old_chain = node.chain().id;
+    node.write("before");
+    ASSERT_TRUE(SegmentSetWriter::of(node.store.set()).admit_all_types());
+    node.start();
+    EXPECT_TRUE(node.chain().is_ended);
+    EXPECT_EQ(node.archived_contents(), node.store.contents());
+    ASSERT_TRUE(node.seal());
+    EXPECT_NE(node.chain().id, old_chain);
 }
 
 TEST(ArchiveFaults, NoFailureOrPowerLossLeavesAChainWithAGap) {
