@@ -284,7 +284,7 @@ Result<RecoveryReport> Store::load() {
         const auto admitted = SegmentSetWriter::of(*index_->segments).admit_all_types();
         if (!admitted) return fail(admitted.error());
         index_->admits_deltas = *admitted >= kManifestWithDeltas;
-        index_->admits_key_deltas = *admitted == kNewestManifest;
+        index_->admits_key_deltas = *admitted > kManifestWithDeltas;
     }
     auto log = Log::open(*index_->segments, index_->clock, report->highest_lsn + 1, options_.log);
     if (!log) return fail(log.error());

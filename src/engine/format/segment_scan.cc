@@ -132,7 +132,7 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
         scan.highest_lsn = std::max(scan.highest_lsn, record.lsn);
         if (record.kind == RecordKind::delta && holds_pages(record.db)) {
             deltas.add(record, step->offset);
-        } else if (has_hint_entry(record.kind) || record.kind == RecordKind::delta) {
+        } else if (has_hint_entry(record.kind)) {
             if (scan.entries.size() == kSample) reserve_entries(scan, step->offset);
             scan.entries.push_back(hint_entry_for(record, step->offset, hash_seed));
         }

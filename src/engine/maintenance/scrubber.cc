@@ -81,7 +81,7 @@ void Scrubber::look_at(const SegmentScanner::Step& step) {
     if (!record.value_damaged) return;
     index_.want_checkpoint();
     if (record.kind == format::RecordKind::delta)
-        log_warning("{}: the page delta at offset {} is damaged; dirty pages are logged again from memory",
+        log_warning("{}: the delta at offset {} is damaged; the changed values are logged again from memory",
                     segments_.segment_path(segment_), step.offset);
     if (record.kind != format::RecordKind::put) return;
     if (!is_live(record, step.offset)) return;

@@ -173,16 +173,17 @@ Result<void> Checkpointer::redo(RecoveryReport& report) {
         report.keys += is_live_key ? 1 : 0;
         if (page.record == nullptr) {
             if (is_live_key) install_lost_key(wanted);
-            ++lost;
+            lost += is_live_key || holds_pages(wanted.db) ? 1 : 0;
             segments_of_lost_pages_.push_back(wanted.image_segment);
             continue;
         }
         install_dirty(wanted, page.record.release(), page.link);
     }
     is_wanted_.store(true, std::memory_order_relaxed);  // the redo LSN is zero until then
-    if (lost == 0) return {};
+    if (segments_of_lost_pages_.empty()) return {};
     segments_of_lost_pages_.insert(segments_of_lost_pages_.end(), plan.segments.begin(), plan.segments.end());
     std::ranges::sort(segments_of_lost_pages_);
+    if (lost == 0) return {};
     report.damaged_records += lost;
     report.messages.push_back(
         fmt::format("{}: {} keys or pages of large values can't be rebuilt, because changes to them are "

@@ -157,9 +157,10 @@ bool GroupDriver::should_wake_waiters(GroupId id) {
 }
 
 void GroupDriver::on_timer() {
+    constexpr uint16_t kBusVersionLeaderLeases = 10;
     must_tick_ = true;
     table_.uses_leases = worker_.node.config.live.linearizable_read_leases.load() &&
-                         peers_.links.all_members_speak(LeaseRequest::kSince);
+                         peers_.links.all_members_speak(kBusVersionLeaderLeases);
     promises_.write(true);
     if (transfer_ != nullptr && has_started_) transfer_->on_timer();
 }
