@@ -175,6 +175,10 @@ TEST_F(SubscribersOfTwoPorts, ThePortDecidesBetweenAllNodesAndOne) {
     EXPECT_EQ(ask(connect_to(0, PortView::cluster_node), {"PUBLISH __keyevent@0__:set a"}), ":2\r\n");
     EXPECT_EQ(take_messages(shares), 5U) << "a client's message is no event";
 
+    const std::string sha = ask(1, "SCRIPT LOAD \"return 1\"").substr(5, 40);
+    EXPECT_EQ(ask(connect_to(0, PortView::standalone), {"SCRIPT FLUSH"}), "+OK\r\n");
+    EXPECT_EQ(ask(1, "SCRIPT EXISTS " + sha), "*1\r\n:0\r\n");
+
     // Cluster clients that haven't moved to their port yet.
     on_each_node("CONFIG SET cluster-keyspace-scope node");
     cluster_.run_for(300 * kMs);

@@ -110,8 +110,9 @@ void ScriptRunner::flush(Call& call) {
     ClientCore& client = node_.clients.core_of(call.client);
     const ClusterHooks* const cluster = client.worker.coordinator.get();
     const bool has_one_coordinator = cluster != nullptr && cluster->topology().ring->decides_as_one();
+    const bool is_one_server = has_one_coordinator || call.client.port_view == PortView::standalone;
     const std::string_view words[] = {"script", "flush"};
-    if (!has_one_coordinator || !pass_to_peers(client, words, "+OK\r\n")) call.reply.ok();
+    if (!is_one_server || !pass_to_peers(client, words, "+OK\r\n")) call.reply.ok();
 }
 
 std::optional<Scripts::Running> ScriptRunner::running() const {
