@@ -133,7 +133,10 @@ bool EntryWriter::await_reads(Group& group, const ClientCore& client, const Prep
         awaited_.number = std::min(awaited_.number, table_.last_numbers[command.key.shard()]);
     if (mutant("read-of-uncommitted-entry")) awaited_.number = 0;
     if (client.cluster.entry.is_confirmed || mutant("read-unconfirmed")) return false;
-    if (const Group::LeaseUse lease = use_lease(group); lease.is_valid) {
+    // A command that an executor runs doesn't tell whether its client has named a level.
+    const bool may_use_lease =
+        client.feeder == nullptr && client.cluster.request.read_level == ForwardMessage::kDefaultLevel;
+    if (const Group::LeaseUse lease = may_use_lease ? use_lease(group) : Group::LeaseUse{}; lease.is_valid) {
         ClusterCounters::add(worker_.node.cluster->counters.leased_reads);
         return lease.needs_flush;
     }
