@@ -309,6 +309,11 @@ constexpr bool debugs_node(const CommandSpec& spec) {
     return (spec.flags & (kProtected | kLocksAll)) == (kProtected | kLocksAll);
 }
 
+/// True for commands that concern the node that runs them or a connection, and not the data.
+constexpr bool is_about_node(const CommandSpec& spec) {
+    return spec.keys.empty() && (!spans_keyspace(spec) || debugs_node(spec));
+}
+
 /// A script or function, which may do to its keys whatever commands do; or SORT, which finds keys as they do.
 constexpr bool runs_script(const CommandSpec& spec) {
     return (spec.flags & (kRunsCommands | kControl)) == kRunsCommands && !spec.keys.empty();

@@ -33,6 +33,8 @@ class Functions {
     /// Returns the libraries, sorted by name.
     virtual Libraries libraries() const = 0;
 
+    /// Loads the libraries that peers have sent while a script was running.
+    virtual void load_pending() {}
     virtual bool knows(std::string_view function) const = 0;
 
     struct Request {

@@ -27,6 +27,7 @@ void reply_outcome(Call& call, const Result<void>& outcome) {
 
 void fcall_with(Call& call, bool read_only) {
     Functions::Request request{.name = call.args[1], .read_only = read_only};
+    call.node.functions().load_pending();
     // As in Redis, which looks for the function first.
     if (!call.node.functions().knows(request.name)) return call.reply.error("ERR Function not found");
     if (split_words(call, request.keys, request.arguments, "ERR Bad number of keys provided"))

@@ -107,8 +107,7 @@ BusStatus ForwardServer::admit(const PeerLink& link, const ForwardMessage& messa
 std::string_view ForwardServer::removed_command(const ForwardMessage& message) const {
     for (const std::vector<std::string_view>& words : message.commands) {
         const CommandSpec* const spec = CommandTable::instance().find(words.front());
-        if (spec == nullptr || !spec->keys.empty() || (spans_keyspace(*spec) && !debugs_node(*spec)))
-            continue;
+        if (spec == nullptr || !is_about_node(*spec)) continue;
         const bool serves_session =
             !message.transaction && (spec->categories & (kCatConnection | kCatTransaction)) != 0;
         if (!serves_session && renamed_.is_removed(*spec)) return spec->name;

@@ -27,8 +27,7 @@ NodeCommands node_commands_of(const CommandBody& body, const RenamedCommands& re
     NodeCommands found;
     for (const std::vector<std::string_view>& words : body.commands) {
         const CommandSpec* const spec = CommandTable::instance().find(words.front());
-        if (spec == nullptr || !spec->keys.empty() || (spans_keyspace(*spec) && !debugs_node(*spec)))
-            continue;
+        if (spec == nullptr || !is_about_node(*spec)) continue;
         found.any = true;
         found.any_removed |= renamed.any() && renamed.is_removed(*spec);
     }

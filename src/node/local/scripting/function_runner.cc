@@ -94,10 +94,12 @@ Functions::Libraries FunctionRunner::libraries() const {
     return all;
 }
 
-bool FunctionRunner::knows(std::string_view function) const {
-    // A library that a peer sent ahead of this call has had to wait if a script held the lock.
+void FunctionRunner::load_pending() {
     if (SharedFunctions* const shared = node_.shared_functions; shared != nullptr && shared->has_work())
         shared->load();
+}
+
+bool FunctionRunner::knows(std::string_view function) const {
     const std::lock_guard guard(mutex_);
     return functions_.contains(function);
 }

@@ -27,6 +27,7 @@ class FunctionRunner final : public Functions {
     Result<void> open();
 
     Libraries libraries() const override;
+    void load_pending() override;
     bool knows(std::string_view function) const override;
     void call(Call& call, const Request& request) override;
     Result<std::string> load(std::string_view code, bool replace) override;
