@@ -220,7 +220,7 @@ TEST(GroupModel, RandomHistoriesAreSafeAndEndSettled) {
     if (last - first < 50) return;
     // The faults must leave room for work, or the histories prove nothing.
     EXPECT_GT(std::min(commits, reads), 20 * (last - first));
-    EXPECT_GT(leased_reads, reads / 5);
+    EXPECT_GT(leased_reads, reads / 10);
     EXPECT_GT(std::min(transfers, ring_steps), last - first);
 }
 

@@ -22,7 +22,7 @@ Group::LeaseUse LeaderLease::use(int64_t now_ms) {
     return {.is_valid = now_ms < ends_ms_, .needs_flush = is_renewal_due_};
 }
 
-void LeaderLease::on_grant(NodeId from, const LeaseGrant& grant) {
+void LeaderLease::on_grant(NodeId from, const LeaderLeaseGrant& grant) {
     const auto sender = std::ranges::find(grantors_, from, &Grantor::node);
     if (sender == grantors_.end() || grant.term != term_) return;
     sender->ends_ms = std::max(sender->ends_ms, grant.ends_ms);
@@ -37,7 +37,7 @@ void LeaderLease::on_grant(NodeId from, const LeaseGrant& grant) {
 void LeaderLease::flush(const Outlet& out) {
     if (!std::exchange(is_renewal_due_, false)) return;
     renew_at_ms_ = out.now_ms() + kLeaseRenewalMs;
-    const LeaseRequest request{term_, static_cast<uint64_t>(out.now_ms() + kLeaseValidMs)};
+    const LeaderLeaseRequest request{term_, static_cast<uint64_t>(out.now_ms() + kLeaseValidMs)};
     for (const Grantor& grantor : grantors_) {
         if (out.reaches(grantor.node)) out.request(grantor.node, request);
     }

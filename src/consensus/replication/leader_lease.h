@@ -17,7 +17,7 @@ class LeaderLease {
     LeaderLease(const GroupState& state, const Term& term);
 
     Group::LeaseUse use(int64_t now_ms);
-    void on_grant(NodeId from, const LeaseGrant& grant);
+    void on_grant(NodeId from, const LeaderLeaseGrant& grant);
     void flush(const Outlet& out);
 
   private:

@@ -92,7 +92,8 @@ void Roles::deny_leading(NodeId to, const Term& term, const Outlet& out) {
 bool Roles::receive(NodeId from, const Message& message, const Outlet& out) {
     return std::visit(
         [&]<class M>(const M& m) {
-            if constexpr (std::same_as<M, Vote> || std::same_as<M, Report> || std::same_as<M, LeaseGrant>) {
+            if constexpr (std::same_as<M, Vote> || std::same_as<M, Report> ||
+                          std::same_as<M, LeaderLeaseGrant>) {
                 if (m.term.node != state_.self) return false;
             } else if constexpr (requires { m.term; } && !std::same_as<M, Inquiry>) {
                 if (m.term.node != from || !state_.quorum.is_voter(from)) return false;
@@ -181,13 +182,13 @@ void Roles::handle(NodeId, const CampaignOrder& order, const Outlet& out) {
     }
 }
 
-void Roles::handle(NodeId from, const LeaseRequest& request, const Outlet& out) {
+void Roles::handle(NodeId from, const LeaderLeaseRequest& request, const Outlet& out) {
     if (!follower_ || follower_->term() != request.term || !state_.is_promise_stored()) return;
     state_.no_vote_before_ms = out.now_ms() + Group::kLeaseMs;
-    out.reply(from, LeaseGrant{request.term, request.ends_ms});
+    out.reply(from, LeaderLeaseGrant{request.term, request.ends_ms});
 }
 
-void Roles::handle(NodeId from, const LeaseGrant& grant, const Outlet&) {
+void Roles::handle(NodeId from, const LeaderLeaseGrant& grant, const Outlet&) {
     if (leader_) leader_->lease().on_grant(from, grant);
 }
 

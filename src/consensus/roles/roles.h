@@ -64,8 +64,8 @@ class Roles {
     void handle(NodeId from, const Inquiry& inquiry, const Outlet& out);
     void handle(NodeId from, const Resignation& resignation, const Outlet& out);
     void handle(NodeId from, const CampaignOrder& order, const Outlet& out);
-    void handle(NodeId from, const LeaseRequest& request, const Outlet& out);
-    void handle(NodeId from, const LeaseGrant& grant, const Outlet& out);
+    void handle(NodeId from, const LeaderLeaseRequest& request, const Outlet& out);
+    void handle(NodeId from, const LeaderLeaseGrant& grant, const Outlet& out);
 
     GroupState& state_;
     LeaderWatch watch_;

@@ -139,7 +139,7 @@ void fields(auto& io, M& m) {
 }
 
 template <class M>
-    requires MessageOf<M, LeaseRequest> || MessageOf<M, LeaseGrant>
+    requires MessageOf<M, LeaderLeaseRequest> || MessageOf<M, LeaderLeaseGrant>
 void fields(auto& io, M& m) {
     io.term(m.term);
     io.number(m.ends_ms);

@@ -95,20 +95,21 @@ struct CampaignOrder {
 };
 
 /// The leader asks a voter to cast no vote for a while (LeaderLease).
-struct LeaseRequest {
+struct LeaderLeaseRequest {
     Term term;
     uint64_t ends_ms = 0;  // by the leader's clock
 };
 
 /// Repeats the request that the sender has agreed to.
-struct LeaseGrant {
+struct LeaderLeaseGrant {
     Term term;
     uint64_t ends_ms = 0;
 };
 
 /// The index is the first byte on the wire: add at the end only.
-using Message = std::variant<PreVote, VoteRequest, Vote, Refusal, Append, Report, TransferOrder,
-                             RecoveryTarget, Inquiry, Resignation, CampaignOrder, LeaseRequest, LeaseGrant>;
+using Message =
+    std::variant<PreVote, VoteRequest, Vote, Refusal, Append, Report, TransferOrder, RecoveryTarget, Inquiry,
+                 Resignation, CampaignOrder, LeaderLeaseRequest, LeaderLeaseGrant>;
 
 struct Envelope {
     uint64_t epoch = 0;

@@ -10,7 +10,7 @@ class LeaderLeases : public GroupFixture {
         GroupFixture::SetUp();
         cluster().uses_leases = true;
         EXPECT_FALSE(reads_by_lease());
-        cluster().run(2 * FakeCluster::kStepMs);
+        cluster().run(3 * FakeCluster::kStepMs);  // the flush, the request, the grant
         ASSERT_TRUE(reads_by_lease());
     }
 

@@ -37,8 +37,8 @@ std::vector<Message> samples() {
             Inquiry{kTerm, 40},
             Resignation{kTerm},
             CampaignOrder{kTerm},
-            LeaseRequest{kTerm, 900},
-            LeaseGrant{kTerm, 900}};
+            LeaderLeaseRequest{kTerm, 900},
+            LeaderLeaseGrant{kTerm, 900}};
 }
 
 TEST(ConsensusMessages, EveryKindComesBackAsItWasSent) {
