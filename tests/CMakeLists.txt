@@ -28,12 +28,16 @@ list(JOIN left_out ":" left_out)
 # Under a sanitizer each of these takes four seconds or more, so only `scripts/test --full` runs them.
 set(slow_script JsonLibraryTest.DecodesWhatItEncodes)
 set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes
-    ZsetValue.AgreesWithAMap PendingEntries.AreTheSameInPagesAndInTheRecord)
-set(slow_engine StoreMerge.*ForLong StoreMerge.Survives* StoreTables.OneHuge* SpaceGuard.NoFailing* HashIndex.AWalkMissesNothing*)
-set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingAgreement.TwoOperatorsWhoForce*)
+    ZsetValue.AgreesWithAMap PendingEntries.AreTheSameInPagesAndInTheRecord ListValue.IsWhatADeque*
+    Listpack.AShortenedOne* HashValueTest.AgreesWithAMap*)
+set(slow_engine StoreMerge.*ForLong StoreMerge.Survives* StoreTables.OneHuge* SpaceGuard.NoFailing* HashIndex.AWalkMissesNothing*
+    HashIndex.OneTableGrows*)
+set(slow_scenarios StoreCrash.ManySeeds*)
+set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingAgreement.TwoOperatorsWhoForce*
+    FailureDetector.ACrashIsSuspected*)
 set(slow_consensus GroupModel.RandomHistoriesAreSafeAndEndSettled)
 set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.CostsInProportion* Exchange.WaitsFor*
-    Exchange.AHugeSlot* CellModel.MergingIs* */SingleEdits.ASpoiledCell*)
+    Exchange.AHugeSlot* CellModel.MergingIs* */SingleEdits.ASpoiledCell* Exchange.RandomCopies* Exchange.ANewReplica*)
 set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAlgebra*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
@@ -42,7 +46,9 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     OtherModes/LargeFrames.* Common/LongTransfers.*
     OtherModes/CachingClients.* SubscribersOfTwoPorts.*
-    Modes/FactorChanges.* Modes/DatabaseSwaps.*
+    Modes/FactorChanges.* Modes/DatabaseSwaps.* OtherModes/TwoEmptyNodes.* AutoSwitch.AWatchHolds* Stories.AReplacedNode*
+    LargeCollections.AStandIn* LargeCollections.NoWriteIs* LargeCollections.ASmallCopy* LargeCollections.PagesAreCopied*
+    AbsentHints.History16* LargeTransferStories.History04* PagedScript.WithoutASwitch* KeyLevelsRouting.AFlushGoes*
     ClusterWalks.SortAcross* ClusterWalks.ALargeFlush* */FailedClusterReads.A* PartialCopies.*LoneReplica*
     Levels/DiskFaults.ARestartEnds* Quorum/FailedLogs.* Levels/DiskFaults.ANodeThatHangs*/Linearizable
     OtherModes/EmptyNode.* */EmptyNode.Is* */EmptyNode.Waits* */EmptyFounder.* */AutoReaping.* */DrainedNode.*
