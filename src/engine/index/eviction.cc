@@ -21,6 +21,7 @@ unsigned lfu_increment(unsigned counter, unsigned log_factor, uint64_t random) {
 }
 
 void EvictionPool::offer(const Candidate& candidate) {
+    if (size_ == kCapacity && candidate.score <= candidates_.front().score) return;
     for (size_t i = 0; i < size_; ++i) {
         const Candidate& other = candidates_[i];
         if (other.hash == candidate.hash && other.slot == candidate.slot && other.db == candidate.db) return;
@@ -32,7 +33,6 @@ void EvictionPool::offer(const Candidate& candidate) {
                            candidates_.begin() + size_ + 1);
         ++size_;
     } else {
-        if (at == 0) return;
         // The worst one makes room.
         std::move(candidates_.begin() + 1, candidates_.begin() + at, candidates_.begin());
         --at;

@@ -43,7 +43,10 @@ auto gather_resident(HashIndex& table, uint64_t& position, unsigned wanted, unsi
     for (; position < HashIndex::kEndPosition && records.size() < wanted && buckets < kBucketsPerRound;
          ++buckets)
         position = table.walk(position, [&](IndexEntry entry, HashIndex::Place) {
-            if (!entry.is_cold()) __builtin_prefetch(records.emplace_back(entry.record()));
+            if (entry.is_cold()) return;
+            const auto* const bytes = reinterpret_cast<const char*>(records.emplace_back(entry.record()));
+            __builtin_prefetch(bytes);
+            __builtin_prefetch(bytes + 64);  // the rest of the key, and the start of a cell
         });
     return records;
 }

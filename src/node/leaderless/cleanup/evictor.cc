@@ -6,6 +6,7 @@
 
 #include "base/config/config.h"
 #include "base/config/consistency.h"
+#include "base/hashing/hash.h"
 #include "base/memory/allocation.h"
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
@@ -87,8 +88,8 @@ EvictionChoice::Verdict Evictor::judge(SlotId slot, const Record& record) {
     const int64_t expire_at_ms = view->key_expire_at_ms();
     const bool spared = spares_what_stays() && expire_at_ms == kNoExpiry;
     if (spared || !evicts_key(shard_of(slot), record.key())) return {Fate::unloads, expire_at_ms};
-    const KeyRef key = make_key_ref(record.key(), worker_.node.store->hash_seed());
-    return {under_way_.may_begin(key.hash) ? Fate::goes : Fate::busy, expire_at_ms};
+    const uint64_t hash = hash64(record.key(), worker_.node.store->hash_seed());
+    return {under_way_.may_begin(hash) ? Fate::goes : Fate::busy, expire_at_ms};
 }
 
 void Evictor::take(SlotId, const Record& record) {
