@@ -86,7 +86,11 @@ unsigned unanswered_ms(int fd) {
     tcp_info info{};
     socklen_t size = sizeof info;
     if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return 0;
-    return info.tcpi_retransmits == 0 ? 0 : info.tcpi_last_ack_recv;
+    if (info.tcpi_retransmits == 0) return 0;
+    // tcpi_last_ack_recv won't do, because the peer's own retransmissions reset it. The timeout doubles each
+    // time, so those that have passed add up to the present one less the first.
+    const unsigned first_timeout_us = info.tcpi_rto >> std::min<unsigned>(info.tcpi_backoff, 31);
+    return (info.tcpi_rto - first_timeout_us) / 1000 + info.tcpi_last_data_sent;
 }
 
 }  // namespace torc

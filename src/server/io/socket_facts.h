@@ -23,8 +23,8 @@ void set_connection_options(int fd, int keepalive_seconds);
 /// sending again for minutes, more and more seldom, so that a link is of use long after the net works again
 /// only.
 void set_patience(int fd, int seconds);
-/// While TCP retransmits after a timeout: the time since the peer's last ACK. Otherwise 0, also if the peer
-/// merely doesn't read.
+/// While TCP retransmits after a timeout: how long the oldest data have waited for their ACK. Otherwise 0,
+/// also if the peer merely doesn't read.
 unsigned unanswered_ms(int fd);
 
 }  // namespace torc

@@ -425,18 +425,21 @@ def loss(run):
 
 @scenario
 def stalled_link(run):
-    """one data connection loses all its packets, and is replaced well before TCP gives up after 5 s"""
+    """one data connection loses the packets of one direction, and is replaced well before TCP gives up after 5 s"""
     with Workplace("stalled") as root, Network() as network:
         cluster = run.cluster(root, "--io-threads", "1")
         places = form_apart(cluster, network, 3)
         slot, ranges = cluster.nodes[0].call("CLUSTER", "KEYSLOT", "key"), cluster.nodes[0].call("CLUSTER", "SLOTS")
         host = next(owner[0] for first, last, owner, *_ in ranges if first <= slot <= last)
         primary = [place.host for place in places].index(host.decode())
-        with cluster.nodes[primary - 1].client() as client:
+        with cluster.nodes[primary - 1].client() as client, cluster.nodes[primary - 1].client() as waiter:
+            waiter.send([("BLPOP", "{key}:list", 0)])
             assert client.call("SET", "key", "x" * 3_000_000) == b"OK"  # makes its connection the busiest
             sockets = places[primary - 1].inside("ss", "-Htni", "dst", cluster.nodes[primary].bus)
             port, _ = max(re.findall(r":(\d+) .*\n.*bytes_sent:(\d+)", sockets), key=lambda found: int(found[1]))
             places[primary].rule([places[primary - 1]], f"tcp sport {port} drop")
+            # The waiter's reply is never acknowledged, so packets keep arriving on the stalled connection.
+            cluster.nodes[primary].call("RPUSH", "{key}:list", "element")
             began = time.monotonic()
             wait_for("a write succeeds", lambda: client.pipeline([("SET", "key", 1)]) == [b"OK"])
             pause = time.monotonic() - began
