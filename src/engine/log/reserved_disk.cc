@@ -38,11 +38,18 @@ Result<void> ReservedDisk::reserve(uint64_t bytes) {
     return allocated;
 }
 
-bool ReservedDisk::release() {
+bool ReservedDisk::release(Part part) {
+    constexpr uint64_t kFileSystemBlockBytes = 4096;
     const std::lock_guard guard(mutex_);
-    if (reserved_bytes_.load(std::memory_order_relaxed) == 0) return false;
-    if (!disk_.remove(path_)) return false;
-    reserved_bytes_ = 0;
+    const uint64_t bytes = reserved_bytes();
+    if (bytes == 0) return false;
+    const auto halve = [&] {
+        const auto file = disk_.open(path_, true);
+        return file && (*file)->truncate(bytes / 2);
+    };
+    const bool is_halved = part == Part::half && bytes / 2 >= kFileSystemBlockBytes && halve();
+    if (!is_halved && !disk_.remove(path_)) return false;
+    reserved_bytes_ = is_halved ? bytes / 2 : 0;
     releases_.fetch_add(1, std::memory_order_release);
     return true;
 }

@@ -1,6 +1,7 @@
 // A disk that reserves space in the file RESERVE, because deletions and compaction write before they free
-// anything. An operation that finds the disk full releases the reserve and is retried once. SpaceGuard stops
-// writers meanwhile, and refills the reserve when there is room.
+// anything. An operation that finds the disk full releases half of the reserve and is retried, until it
+// succeeds or nothing is left. The program that has filled the disk may take whatever is released. SpaceGuard
+// stops writers meanwhile, and refills the reserve when there is room.
 //
 // All that the engine does in its directory goes through this one. Thread-safe as any Disk.
 #pragma once
@@ -25,8 +26,9 @@ class ReservedDisk final : public ForwardingDisk {
 
     /// Makes the reserve `bytes` large, or smaller when there isn't so much room. One thread at a time.
     Result<void> reserve(uint64_t bytes);
-    /// False when there was nothing to give back.
-    bool release();
+    enum class Part : uint8_t { half, all };
+    /// False when there was nothing to give back. A small rest is released whole.
+    bool release(Part part = Part::all);
     uint64_t reserved_bytes() const { return reserved_bytes_.load(std::memory_order_relaxed); }
 
     Result<std::unique_ptr<File>> create(const std::string& path) override;
@@ -38,14 +40,16 @@ class ReservedDisk final : public ForwardingDisk {
   private:
     class ReservedFile;
 
-    /// Retries the operation if it found the disk full and the reserve was released since it began.
+    /// Retries the operation if it found the disk full and some of the reserve was released since it began.
     template <class Operation>
     auto with_reserve(Operation operation) {
-        const uint64_t before = releases_.load(std::memory_order_acquire);
-        auto result = operation();
-        if (result || result.error().kind != ErrorKind::no_space) return result;
-        if (!release() && releases_.load(std::memory_order_acquire) == before) return result;
-        return operation();
+        // The bound holds even if another thread keeps refilling the reserve.
+        for (int retries_left = 16;; --retries_left) {
+            const uint64_t before = releases_.load(std::memory_order_acquire);
+            auto result = operation();
+            if (result || result.error().kind != ErrorKind::no_space || retries_left == 0) return result;
+            if (!release(Part::half) && releases_.load(std::memory_order_acquire) == before) return result;
+        }
     }
 
     const std::string path_;

@@ -39,6 +39,16 @@ TEST_F(ReservedDiskTest, AFullDiskTakesAsMuchAsWasPutBy) {
     EXPECT_EQ(beyond.error().kind, ErrorKind::no_space);
 }
 
+TEST_F(ReservedDiskTest, AProgramThatTakesAllFreeSpaceGetsOnlyHalfEachTime) {
+    ASSERT_TRUE(disk.reserve(64 << 10));
+    const auto file = disk.create("data/a").value();
+    for (uint64_t i = 0; i < 4; ++i) {
+        real.set_capacity(real.used_bytes());
+        EXPECT_TRUE(write(*file, 100 * i, 100));
+        EXPECT_EQ(disk.reserved_bytes(), (32U << 10) >> i);
+    }
+}
+
 TEST_F(ReservedDiskTest, OtherErrorsLeaveItAlone) {
     auto file = disk.create("data/a");
     ASSERT_TRUE(file);
