@@ -103,6 +103,7 @@ Result<ScalingStatus> ScaledCluster::status() {
     if (!note) return fail(note.error());
     ScalingStatus status;
     status.replicas = static_cast<unsigned>((*ring)["replication-factor"].number());
+    status.has_one_coordinator = (*ring)["coordinators"].text == "one";
     status.moving = !(*ring)["move"].is_null;
     if (!note->is_null) status.note = ScalingNote::parse(note->text);
     known_.clear();

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <charconv>
+#include <limits>
 #include <sstream>
+#include <string_view>
 #include <utility>
 
 namespace torc {
@@ -29,35 +31,89 @@ std::string why_not_well(const ScalingStatus& status) {
     return "";
 }
 
-struct Means {
-    double load = 0, memory = 0, disk = 0;
-};
-
-Means means_of(const ScalingStatus& status, double nodes) {
-    Means sum;
-    for (const ScalingNode& node : status.nodes) {
-        if (node.role == Role::outside) continue;
-        sum.load += node.load / nodes;
-        sum.memory += node.memory / nodes;
-        sum.disk += node.disk / nodes;
-    }
-    return sum;
-}
-
 unsigned members_of(const ScalingStatus& status) {
     return static_cast<unsigned>(std::ranges::count_if(
         status.nodes, [](const ScalingNode& node) { return node.role != Role::outside; }));
 }
 
-/// Describes the first measure that exceeds this fraction of its threshold, or returns "".
-std::string above(const Means& means, const ScalingRules& rules, double part) {
-    if (rules.load != 0 && means.load > rules.load * part)
-        return fmt::format("{:.0f} commands per second per node", means.load);
-    if (rules.memory != 0 && means.memory > rules.memory * part)
-        return fmt::format("{:.0f} % of the memory in use", means.memory * 100);
-    if (rules.disk != 0 && means.disk > rules.disk * part)
-        return fmt::format("{:.0f} % of the disk in use", means.disk * 100);
+struct Measure {
+    double ScalingNode::* value;
+    double ScalingRules::* threshold;
+    double shown_times;
+    std::string_view unit;
+};
+
+constexpr Measure kMeasures[] = {
+    {&ScalingNode::load, &ScalingRules::load, 1, "commands per second"},
+    {&ScalingNode::memory, &ScalingRules::memory, 100, "% of its memory in use"},
+    {&ScalingNode::disk, &ScalingRules::disk, 100, "% of its disk in use"},
+};
+
+/// The values of one measure on the members.
+struct Spread {
+    Spread(const ScalingStatus& status, const Measure& measure) {
+        const unsigned members = members_of(status);
+        for (const ScalingNode& node : status.nodes) {
+            if (node.role == Role::outside) continue;
+            const double value = node.*measure.value;
+            if (value > max) fullest = node.address;
+            min = std::min(min, value);
+            max = std::max(max, value);
+            mean += value / members;
+        }
+    }
+
+    double min = std::numeric_limits<double>::infinity(), mean = 0, max = 0;
+    std::string_view fullest;
+};
+
+/// Returns why a further node would not relieve the fullest one, or "". The text has no figures, so the log
+/// doesn't repeat it.
+std::string why_no_node_helps(const ScalingStatus& status, const Spread& spread, double threshold) {
+    if (status.has_one_coordinator && members_of(status) >= status.replicas)
+        return "load is high, but a new node would be a spare without keys, because one node coordinates all "
+               "slots. Use larger machines, or shard the keys with TORC.RING COORDINATORS ALL; commands over "
+               "several slots then get CROSSSLOT";
+    // A new node takes a part of what all nodes share, but not of what only some have.
+    if (spread.mean <= threshold && spread.max - spread.min > threshold)
+        return fmt::format(
+            "load is high on {}, but other nodes have room, so a new one would not help. Look for hot or "
+            "large keys and hash tags, and spread the clients over the nodes",
+            spread.fullest);
     return "";
+}
+
+/// Returns `start_machine` if a node is above a threshold and a further node would help, `wait` if it
+/// wouldn't, and nothing if all nodes are below the thresholds.
+std::optional<Advice> advice_on_overload(const ScalingStatus& status, const ScalingRules& rules) {
+    std::optional<Advice> advice;
+    for (const Measure& measure : kMeasures) {
+        const double threshold = rules.*measure.threshold;
+        const Spread spread(status, measure);
+        if (threshold == 0 || spread.max <= threshold) continue;
+        advice = wait(why_no_node_helps(status, spread, threshold));
+        if (advice->why.empty())
+            return Advice{Act::start_machine, "",
+                          fmt::format("{} has {:.0f} {}", spread.fullest, spread.max * measure.shown_times,
+                                      measure.unit)};
+    }
+    return advice;
+}
+
+bool asks_for_node(const std::optional<Advice>& advice) {
+    return advice && advice->act == Act::start_machine;
+}
+
+bool can_lose_a_node(const ScalingStatus& status, const ScalingRules& rules) {
+    const unsigned members = members_of(status);
+    if (members <= std::max({rules.min_nodes, status.replicas, 1U})) return false;
+    const double rise = members / (members - 1.0);
+    return std::ranges::all_of(kMeasures, [&](const Measure& measure) {
+        const double threshold = rules.*measure.threshold;
+        const Spread spread(status, measure);
+        return threshold == 0 ||
+               (spread.mean * rise <= threshold * rules.calm && spread.max * rise <= threshold);
+    });
 }
 
 /// Compares in natural order, so torc-10 follows torc-9. Orchestrators stop the last one first.
@@ -181,7 +237,7 @@ bool Autoscaler::lacks_backup(const ScalingStatus& status, const ScalingNode& no
 /// No other step can begin meanwhile, so the wait also ends when the cluster has to grow.
 bool Autoscaler::may_wait_for_backup(const ScalingStatus& status, int64_t drained_ms, int64_t now_ms) {
     std::optional<int64_t>& busy_since_ms = backup_wait_.busy_since_ms;
-    if (above(means_of(status, members_of(status)), rules_, 1).empty())
+    if (!asks_for_node(advice_on_overload(status, rules_)))
         busy_since_ms.reset();
     else if (!busy_since_ms)
         busy_since_ms = now_ms;
@@ -191,20 +247,19 @@ bool Autoscaler::may_wait_for_backup(const ScalingStatus& status, int64_t draine
 
 Advice Autoscaler::begin(const ScalingStatus& status, int64_t now_ms) {
     const unsigned members = members_of(status);
-    const std::string busy = above(means_of(status, members), rules_, 1);
-    const unsigned min = std::max({rules_.min_nodes, status.replicas, 1U});
-    const bool is_calm = members > min && above(means_of(status, members - 1.0), rules_, rules_.calm).empty();
-    if (busy.empty()) busy_since_ms_ = -1;
+    const std::optional<Advice> overload = advice_on_overload(status, rules_);
+    const bool is_calm = can_lose_a_node(status, rules_);
+    if (!asks_for_node(overload)) busy_since_ms_ = -1;
     if (!is_calm) calm_since_ms_ = -1;
-    if (!busy.empty()) {
+    if (asks_for_node(overload)) {
         if (busy_since_ms_ < 0) busy_since_ms_ = now_ms;
         if (members >= rules_.max_nodes)
             return wait("load is high, but no more nodes are allowed (max-nodes)");
         if (now_ms - busy_since_ms_ < rules_.grow_after_ms)
             return wait("load is high: a node will be added if it stays high");
         if (now_ms < not_before_ms_) return wait("load is high, but the last attempt failed: retrying later");
-        return {Act::start_machine, "", busy};
     }
+    if (overload) return *overload;
     if (!is_calm) return wait("all is well");
     if (calm_since_ms_ < 0) calm_since_ms_ = now_ms;
     if (now_ms - calm_since_ms_ < rules_.shrink_after_ms)

@@ -14,12 +14,12 @@
 namespace torc {
 
 struct ScalingRules {
-    /// The cluster grows when the mean of its nodes exceeds one of these thresholds. 0 disables a threshold.
+    /// The cluster grows when its fullest node exceeds one of these thresholds. 0 disables a threshold.
     double load = 0;    // commands per second and node
     double memory = 0;  // a fraction of the node's limit, such as 0.8
     double disk = 0;
-    /// The cluster shrinks if, with one node fewer, it would stay below this fraction of all thresholds. A
-    /// value below 1 prevents oscillation.
+    /// The cluster shrinks if, with one node fewer, its mean would stay below this fraction of all thresholds
+    /// and its fullest node below the thresholds themselves. A value below 1 prevents oscillation.
     double calm = 0.6;
     unsigned min_nodes = 3, max_nodes = 3;
     int64_t grow_after_ms = 120'000;  // the condition must hold for this long
@@ -56,6 +56,7 @@ struct ScalingNote {
 struct ScalingStatus {
     std::vector<ScalingNode> nodes;
     unsigned replicas = 3;
+    bool has_one_coordinator = false;
     bool moving = false;  // a ring change is in progress
     std::optional<ScalingNote> note;
 };

@@ -159,7 +159,7 @@ def run(words, root):
         file.write(f"""nodes {' '.join(f'127.0.0.1:{node.port}' for node in cluster.nodes)}
 start-command {script} {root} {options}
 stop-command {script} {root} {options}
-grow-load 30
+grow-load 50
 max-nodes 5
 grow-after 2
 shrink-after 6
@@ -241,8 +241,23 @@ interval 1
                              text=True)
     assert "the node can be stopped" in drained.stdout, drained.stdout
     wait_for("the first node has heard of it", lambda: len(members()) == 3)
+    check_no_spare_is_added(words, root, first)
     cluster.check_alive()
     cluster.stop()
+
+
+def check_no_spare_is_added(words, root, node):
+    calls = pathlib.Path(root, "calls").read_bytes()
+    node.call("BRPOP", "a", "b", "0.01")  # switches to one coordinator
+    node.call("DEL", "torc:autoscale")
+    load = Load(lambda: [node.port])
+    scaler = Autoscaler(words.torc, root, "three")
+    wait_for("the autoscaler says why it adds no node", lambda: "would be a spare" in scaler.said())
+    time.sleep(3)  # longer than grow-after
+    scaler.process.terminate()
+    scaler.process.wait()
+    load.end()
+    assert pathlib.Path(root, "calls").read_bytes() == calls
 
 
 if __name__ == "__main__":

@@ -45,6 +45,7 @@ class Story {
                 node.load = total_load / members();
                 node.memory = total_memory / members();
             }
+            status.nodes.front().load += extra_load;
             last = scaler_.look(known ? std::optional(status) : std::nullopt, command_runs, now_ms);
             done += carry_out();
         }
@@ -57,6 +58,7 @@ class Story {
 
     ScalingStatus status;
     double total_load = 0, total_memory = 0;
+    double extra_load = 0;  // on the first node
     bool known = true, command_runs = false;
     bool machines_appear = true, command_fails = false;
     int64_t now_ms = 1'700'000'000'000;
@@ -105,6 +107,44 @@ TEST(Autoscaler, ThreeBecomeFiveAndThreeAgain) {
     EXPECT_EQ(story.pass(1700), "");
     EXPECT_EQ(story.pass(2 * 3600), "DEFNDEFN");
     EXPECT_EQ(story.members(), 3u);
+}
+
+TEST(Autoscaler, TheFullestNodeDecidesWhenToGrow) {
+    Story story(3);
+    story.total_load = 24'000;
+    story.extra_load = 3'000;
+    EXPECT_EQ(story.pass(125), "S");
+    EXPECT_EQ(story.last.why, "torc-1 has 11000 commands per second");
+    EXPECT_EQ(story.pass(6 * 3600), "N");
+}
+
+TEST(Autoscaler, NoNodeLeavesIfThatWouldOverloadTheFullest) {
+    Story story(4);
+    story.total_load = 8'000;
+    story.extra_load = 7'500;
+    EXPECT_EQ(story.pass(6 * 3600), "");
+    story.extra_load = 4'000;
+    EXPECT_EQ(story.pass(6 * 3600), "DEFN");
+}
+
+TEST(Autoscaler, NoNodeIsAddedForAHotSpot) {
+    Story story(3);
+    story.total_load = 3'000;
+    story.extra_load = 12'000;
+    EXPECT_EQ(story.pass(3600), "");
+    EXPECT_TRUE(story.last.why.starts_with("load is high on torc-1")) << story.last.why;
+    story.total_memory = 2.7;
+    EXPECT_EQ(story.pass(3600), "SN") << "a node does help with memory";
+}
+
+TEST(Autoscaler, NoSpareIsAdded) {
+    Story story(3);
+    story.status.has_one_coordinator = true;
+    story.total_memory = 2.7;
+    EXPECT_EQ(story.pass(3600), "");
+    EXPECT_TRUE(story.last.why.contains("TORC.RING COORDINATORS ALL")) << story.last.why;
+    story.status.has_one_coordinator = false;
+    EXPECT_EQ(story.pass(3600), "SN");
 }
 
 TEST(Autoscaler, AShortPeakStartsNothing) {
