@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <vector>
 #include "base/hashing/hash.h"
+#include "cluster/wire/slots.h"
 #include "engine/index/hash_index.h"
 #include "engine/index/reclaimer.h"
 #include "engine/table/table_format.h"
@@ -158,13 +159,29 @@ void DataSample::offer(SampleKey key) {
     Group& group = groups_[{key.payload.empty() ? uint8_t{0} : static_cast<uint8_t>(key.payload[0]), width}];
     ++keys_, ++all_keys_;
     ++group.keys;
-    group.payload_bytes += static_cast<double>(key.payload.size());
+    const auto bytes = static_cast<double>(key.payload.size());
+    group.payload_bytes += bytes;
+    largest_payload_bytes_ = std::max(largest_payload_bytes_, bytes);
+    if (key.name.contains('{')) {
+        TaggedKeys& slot = tagged_[key_slot(key.name)];
+        ++slot.keys;
+        slot.payload_bytes += bytes;
+    }
     if (group.kept.size() < room_of_group(width)) {
         group.kept.push_back(std::move(key));
     } else if (const uint64_t place = random_.below(static_cast<uint64_t>(group.keys));
                place < group.kept.size()) {
         group.kept[place] = std::move(key);
     }
+}
+
+double DataSample::largest_slot_bytes() const {
+    constexpr double kMinKeysToExtrapolate = 10;
+    double largest = largest_payload_bytes_;
+    for (const auto& [number, slot] : tagged_)
+        largest = std::max(largest,
+                           slot.payload_bytes * (slot.keys < kMinKeysToExtrapolate ? 1 : all_keys_ / keys_));
+    return largest;
 }
 
 Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& size) const {
@@ -203,6 +220,7 @@ Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& si
         if (!paged && records / keys > kLargeBlock) size.record_bytes += keys * kPage;
     }
     size.keys += all_keys_;
+    size.largest_slot_bytes = std::max(size.largest_slot_bytes, largest_slot_bytes());
     size.records += all_keys_ + pages;
     size.index_bytes += index_bytes(all_keys_) + index_bytes(pages);
     return {};

@@ -36,6 +36,15 @@ class DataSample {
         double keys = 0, payload_bytes = 0;
         std::vector<SampleKey> kept;
     };
+    struct TaggedKeys {
+        double keys = 0, payload_bytes = 0;
+    };
+
+    /// Estimates the payload bytes of the largest key or hash tag among all keys.
+    double largest_slot_bytes() const;
+
+    std::map<uint16_t, TaggedKeys> tagged_;  // by slot
+    double largest_payload_bytes_ = 0;
     std::map<std::pair<uint8_t, int>, Group> groups_;  // by type and by the payload's size, a power of two
     double keys_ = 0, all_keys_ = 0;
     Rng random_{1};

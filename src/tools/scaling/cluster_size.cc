@@ -30,7 +30,12 @@ double tables_of(const DataSize& data, double in_memory) {
     return in_memory == 1 ? 0 : data.table_bytes + data.table_index_bytes;
 }
 
-/// The load on each node while one node is down.
+/// No number of nodes splits a slot.
+double share_of_largest_slot(const DataSize& data) {
+    return data.value_bytes == 0 ? 0 : data.largest_slot_bytes / data.value_bytes;
+}
+
+/// The load on the fullest node while one node is down.
 struct Load {
     double share = 1;  // of one copy
     double memory = 0, disk = 0, commands = 0, network = 0, disk_writes = 0;
@@ -41,7 +46,8 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     const double copies = demand.replicas;
     const double quorum = std::floor(copies / 2) + 1;
     Load load;
-    load.share = demand.cluster ? std::min(1.0, copies / left * kUneven) : 1;
+    const double unsplit = share_of_largest_slot(data);
+    load.share = demand.cluster ? std::min(1.0, unsplit + (1 - unsplit) * copies / left * kUneven) : 1;
     DataSize held = data;
     for (double* part : {&held.records, &held.record_bytes, &held.index_bytes, &held.log_bytes,
                          &held.table_bytes, &held.table_index_bytes})
@@ -80,6 +86,18 @@ std::string why_so_many(const DataSize& data, const Demand& demand, unsigned nod
                        short_of);
 }
 
+std::string why_none_suffice(const DataSize& data, const Demand& demand, unsigned max_nodes) {
+    DataSize even = data;
+    even.largest_slot_bytes = 0;
+    if (carries(load_of(even, demand, max_nodes), demand))
+        return fmt::format(
+            "one key or hash tag has {:.0f} % of the data, which must fit on one node: split it, or raise "
+            "--node-memory or --node-disk",
+            share_of_largest_slot(data) * 100);
+    return fmt::format(
+        "even {} such machines are not enough: raise --node-memory, --node-disk or --node-rate", max_nodes);
+}
+
 }  // namespace
 
 double memory_of(const DataSize& data, double in_memory) {
@@ -101,16 +119,13 @@ ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
     while (nodes < max_nodes && !carries(load_of(data, demand, nodes), demand)) ++nodes;
     const Load load = load_of(data, demand, nodes);
     if (!carries(load, demand))
-        return {0,
-                {{"nodes", 0, Unit::count,
-                  fmt::format(
-                      "even {} such machines are not enough: raise --node-memory, --node-disk or --node-rate",
-                      max_nodes)}}};
+        return {0, {{"nodes", 0, Unit::count, why_none_suffice(data, demand, max_nodes)}}};
 
     const std::string part =
         demand.cluster
-            ? fmt::format("{:.0f} % of the data, the share of each of the other {} nodes when one is lost",
-                          load.share * 100, nodes - 1)
+            ? fmt::format(
+                  "{:.0f} % of the data, the share of the fullest of the other {} nodes when one is lost",
+                  load.share * 100, nodes - 1)
             : "all of the data";
     const std::string grown =
         demand.growth == 0 ? "" : fmt::format(", grown by {:.0f} %", demand.growth * 100);

@@ -14,11 +14,12 @@ struct DataSize {
     double records = 0;       // in index and log: a key's own, and the pages of a large value
     double record_bytes = 0;  // in memory, without the index
     double index_bytes = 0;
-    double log_bytes = 0;          // on disk, without the hint files
-    double value_bytes = 0;        // as they cross the network
-    double process_bytes = 0;      // the memory of an empty node
-    double table_bytes = 0;        // compressed, if all of the data were in tables
-    double table_index_bytes = 0;  // their filters and block indexes, in memory and on disk
+    double log_bytes = 0;           // on disk, without the hint files
+    double value_bytes = 0;         // as they cross the network
+    double process_bytes = 0;       // the memory of an empty node
+    double table_bytes = 0;         // compressed, if all of the data were in tables
+    double table_index_bytes = 0;   // their filters and block indexes, in memory and on disk
+    double largest_slot_bytes = 0;  // the part of value_bytes in the largest key or hash tag
 };
 
 struct Demand {

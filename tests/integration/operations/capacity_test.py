@@ -157,6 +157,21 @@ def check_sampled(words):
         return compare("a running server", sampled, found) & compare("its dump.rdb", exported, found)
 
 
+def check_hash_tag(words):
+    """More nodes help only if the keys are in different slots."""
+    with Workplace("capacity") as root:
+        node = Node(words.server, root, "tagged").start().wait_ready()
+        for name, exit_code in (("{%d}", 0), ("{tenant}%d", 1)):
+            with node.client(60) as client:
+                client.pipeline([["FLUSHALL"], *(["SET", name % number, text(0, 10_000)] for number in range(200))])
+            said = subprocess.run([words.torc, "capacity", "--server", words.server, "--from", f"127.0.0.1:{node.port}",
+                                   "--growth", "100000", "--node-memory", "1gb"],
+                                  check=False, capture_output=True, text=True)
+            assert said.returncode == exit_code, said
+        assert "one key or hash tag has 100 %" in said.stdout, said.stdout
+        node.kill()
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("server")
@@ -172,6 +187,7 @@ def main():
                 good &= check_shape(words, shape, cluster)
     if not words.only:
         good &= check_sampled(words)
+        check_hash_tag(words)
     assert good, f"an estimate is off by more than {ALLOWED:.0%}"
 
 

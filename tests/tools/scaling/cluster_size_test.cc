@@ -45,6 +45,17 @@ TEST(ClusterSize, SmallerMachinesAreMore) {
     EXPECT_GT(memory_of(some_data()) * 3 / (size.nodes - 2), 7.5 * kGb);
 }
 
+TEST(ClusterSize, TheLargestSlotMustFitOnOneNode) {
+    const Demand demand{.node_memory = 8 * kGb};
+    DataSize data = some_data();
+    data.largest_slot_bytes = data.value_bytes / 4;
+    EXPECT_GT(size_cluster(data, demand).nodes, size_cluster(some_data(), demand).nodes);
+    data.largest_slot_bytes = data.value_bytes / 2;
+    const ClusterSize none = size_cluster(data, demand);
+    EXPECT_EQ(none.nodes, 0u);
+    EXPECT_TRUE(none.figures[0].reason.starts_with("one key or hash tag has 50 %"));
+}
+
 TEST(ClusterSize, LoadAsksForNodesToo) {
     Demand demand;
     demand.reads = 100'000;
