@@ -77,6 +77,7 @@ const DataModel& long_queue_model();
 const DataModel& hash_model();
 const DataModel& stream_model();
 const DataModel& accounts_model();
+const DataModel& lists_model();
 
 std::span<const DataModel* const> all_models();
 

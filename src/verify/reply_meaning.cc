@@ -1,6 +1,7 @@
 #include "verify/reply_meaning.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/text/ascii.h"
 
@@ -34,7 +35,7 @@ Numbers flatten_reply(const ReplyTree& reply, ReplyForm form) {
     if (reply.kind != '*' || reply.is_null) return {number_in_reply(reply)};
     Numbers numbers;
     for (size_t i = form == ReplyForm::key_first ? 1 : 0; i < reply.items.size(); ++i)
-        numbers.push_back(number_in_reply(reply.items[i]));
+        std::ranges::copy(flatten_reply(reply.items[i], ReplyForm::plain), std::back_inserter(numbers));
     if (form == ReplyForm::unordered) std::ranges::sort(numbers);
     return numbers;
 }

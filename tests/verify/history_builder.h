@@ -13,7 +13,7 @@ class HistoryBuilder {
   public:
     explicit HistoryBuilder(const DataModel& model) : history(model, "key") {}
 
-    /// Sends a request on a new connection. It uses the keys or fields 0 and 1.
+    /// Sends a request on a new connection. It uses the keys or fields `first` and `second`.
     size_t send(std::string_view kind, int64_t value = 0, std::array<int64_t, 2> expected = {}) {
         ++source_.client;
         return pipeline(kind, value, expected);
@@ -21,7 +21,8 @@ class HistoryBuilder {
     /// Sends a request right behind the previous one.
     size_t pipeline(std::string_view kind, int64_t value = 0, std::array<int64_t, 2> expected = {}) {
         TORC_CHECK(history.model().find(kind) != nullptr);
-        return history.invoke({history.model().find(kind), value, 0, 1, expected}, source_, ++now_ms_ * 1000);
+        return history.invoke({history.model().find(kind), value, first, second, expected}, source_,
+                              ++now_ms_ * 1000);
     }
     void reply(size_t operation, Numbers numbers) {
         history.complete(operation, {Effect::applied, std::move(numbers)}, ++now_ms_ * 1000);
@@ -49,6 +50,7 @@ class HistoryBuilder {
     }
 
     KeyHistory history;
+    unsigned first = 0, second = 1;
 
   private:
     RequestSource source_;

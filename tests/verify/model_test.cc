@@ -168,5 +168,39 @@ TEST(AccountsModel, AWatchedTransactionRunsOnlyOnTheValuesThatItRead) {
     EXPECT_FALSE(h.allows("watched-transfer", 3, {12, 13}, {10, 10}));
 }
 
+TEST(ListsModel, ConcurrentTransactionsHaveOneOrderOnAllKeys) {
+    HistoryBuilder h(lists_model());
+    h.send("append-two", 1);
+    h.send("append-two", 2);
+    EXPECT_TRUE(h.allows("read-all", 0, {1, 2, 0, 1, 2, 0, 0}));
+    EXPECT_TRUE(h.allows("read-all", 0, {2, 1, 0, 2, 1, 0, 0}));
+    EXPECT_FALSE(h.allows("read-all", 0, {1, 2, 0, 2, 1, 0, 0}));
+    EXPECT_FALSE(h.allows("read-all", 0, {1, 0, 0, 0}));
+}
+
+TEST(ListsModel, WriteSkewIsAViolation) {
+    for (const int64_t seen : {kNil, int64_t{2}}) {
+        HistoryBuilder h(lists_model());
+        const size_t earlier = h.send("append-and-read", 1);
+        std::swap(h.first, h.second);
+        h.call("append-and-read", 2, {1, kNil});
+        h.reply(earlier, {1, seen});
+        EXPECT_EQ(h.is_valid(), seen == 2);
+    }
+}
+
+TEST(ListsModel, AMovedElementIsInExactlyOneList) {
+    for (const char* kind : {"move", "blocking-move", "rename"}) {
+        HistoryBuilder h(lists_model());
+        h.call("append-and-read", 7, {1, kNil});
+        h.fail(h.send(kind), Effect::unknown);
+        EXPECT_TRUE(h.allows("read-all", 0, {7, 0, 0, 0}));
+        EXPECT_TRUE(h.allows("read-all", 0, {0, 7, 0, 0}));
+        EXPECT_FALSE(h.allows("read-all", 0, {7, 0, 7, 0, 0}));
+        EXPECT_FALSE(h.allows("pop", 0, {kNil}));
+        EXPECT_FALSE(h.allows("delete", 0, {2}));
+    }
+}
+
 }  // namespace
 }  // namespace torc::verify
