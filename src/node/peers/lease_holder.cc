@@ -30,10 +30,22 @@ bool LeaseHolder::covers(SlotId slot, int64_t now_ms) {
     const ShardPlan& plan = plans_.plan(shard);
     if (!plan.all_near || plan.owners < 2 || !cluster_.settled(shard)) return false;
     ReadLeases& leases = cluster_.leases;
-    leases.want(now_ms);
+    note_demand(now_ms);
     const std::optional<int64_t> since_ms = held_since_ms(plan);
     return since_ms && now_ms < *since_ms + ReadLeases::kValidMs && leases.is_verified(shard) &&
            (!leases.has_changed_since(slot, *since_ms) || mutant("lease-shows-write-in-flight"));
+}
+
+/// A renewal costs this thread a round trip to every member, and a leased read saves one. So a large ring
+/// needs enough reads to pay for its leases.
+void LeaseHolder::note_demand(int64_t now_ms) {
+    constexpr size_t kMembersOfSmallRing = 7;
+    if (now_ms >= counts_reads_until_ms_) {
+        counts_reads_until_ms_ = now_ms + ReadLeases::kRenewMs;
+        recent_reads_ = 0;
+    }
+    if (++recent_reads_ + kMembersOfSmallRing > plans_.ring().state().members.size())
+        cluster_.leases.want(now_ms);
 }
 
 /// The oldest of the replicas' leases, this node's own included. Nothing if one is missing.

@@ -53,6 +53,7 @@ class LeaseHolder {
   private:
     int64_t read_clocks_ms();
     bool covers(SlotId slot, int64_t now_ms);
+    void note_demand(int64_t now_ms);
     std::optional<int64_t> held_since_ms(const ShardPlan& plan) const;
     bool may_hold() const;
     bool renew();
@@ -66,7 +67,8 @@ class LeaseHolder {
     PeerLinks& links_;
     LeaseGrantor& own_grantor_;
     ReadLeases::Held held_;
-    int64_t renew_ms_ = 0;
+    int64_t renew_ms_ = 0, counts_reads_until_ms_ = 0;
+    size_t recent_reads_ = 0;
     bool has_requested_ = false;  // since the leases were given up
 };
 
