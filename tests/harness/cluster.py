@@ -44,10 +44,10 @@ class Cluster:
         self.nodes.append(node)
         return node
 
-    def form(self, count):
+    def form(self, count, seconds=60):
         for _ in range(count):
             self.add()
-        self.wait_settled()
+        self.wait_settled(seconds=seconds)
         return self
 
     def remove(self, node):

@@ -94,7 +94,7 @@ class BackupCase(unittest.TestCase):
     def cluster(self, count, *options):
         cluster = Cluster(self.server, self.root, [*PATIENT, *options])
         self.addCleanup(cluster.stop)
-        return cluster.form(count)
+        return cluster.form(count, seconds=180)  # 1,024 groups take a minute of CPU time under ThreadSanitizer
 
     def writer(self, nodes):
         writer = Writer(nodes)
