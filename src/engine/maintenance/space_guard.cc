@@ -156,8 +156,8 @@ void SpaceGuard::keep_reserve(const Use& use, const CompactionLimits& configured
     // A failure is ignored, because a later call tries again.
     if (!is_short(use, configured))
         (void)disk.reserve(wanted);
-    else if (have == 0 && use.free >= kMinReserve)
-        (void)disk.reserve(std::min(wanted, use.free / 2));
+    else if (use.free >= std::max(kMinReserve, 3 * have))  // more than the half that was just released
+        (void)disk.reserve(std::min(wanted, (have + use.free) / 2));
 }
 
 }  // namespace torc

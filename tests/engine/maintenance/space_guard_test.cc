@@ -207,5 +207,20 @@ TEST(SpaceGuard, NoFailingOperationStopsWritersForGoodOrCostsAValue) {
     }
 }
 
+TEST(SpaceGuard, APartlyReleasedReserveGrowsAgainWhileTheDiskIsShort) {
+    Space space;
+    ASSERT_TRUE(space.put("key", "value"));
+    ReservedDisk& disk = SegmentSetWriter::of(space.store.set()).disk();
+    const uint64_t whole = disk.reserved_bytes();
+    space.fill_disk();
+    ASSERT_TRUE(space.erase("key"));
+    space.maintain();
+    EXPECT_EQ(disk.reserved_bytes(), whole / 2);
+    space.disk.set_capacity(space.disk.used_bytes() + 2 * kLimits.segment_bytes);
+    space.maintain();
+    EXPECT_TRUE(space.guard->is_disk_short());
+    EXPECT_EQ(disk.reserved_bytes(), whole);
+}
+
 }  // namespace
 }  // namespace torc
