@@ -108,11 +108,12 @@ bool can_lose_a_node(const ScalingStatus& status, const ScalingRules& rules) {
     const unsigned members = members_of(status);
     if (members <= std::max({rules.min_nodes, status.replicas, 1U})) return false;
     const double rise = members / (members - 1.0);
+    const double rise_of_fullest = status.has_one_coordinator ? 1 : rise;  // a spare has nothing to hand over
     return std::ranges::all_of(kMeasures, [&](const Measure& measure) {
         const double threshold = rules.*measure.threshold;
         const Spread spread(status, measure);
         return threshold == 0 ||
-               (spread.mean * rise <= threshold * rules.calm && spread.max * rise <= threshold);
+               (spread.mean * rise <= threshold * rules.calm && spread.max * rise_of_fullest <= threshold);
     });
 }
 

@@ -147,6 +147,13 @@ TEST(Autoscaler, NoSpareIsAdded) {
     EXPECT_EQ(story.pass(3600), "SN");
 }
 
+TEST(Autoscaler, AnIdleSpareLeavesABusyCoordinator) {
+    Story story(4);
+    story.status.has_one_coordinator = true;
+    story.extra_load = 9'000;
+    EXPECT_EQ(story.pass(3600), "DEFN");
+}
+
 TEST(Autoscaler, AShortPeakStartsNothing) {
     Story story(3);
     for (int i = 0; i < 20; ++i) {
