@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cmath>
 #include <cstdlib>
 
 #include "base/config/directive_value.h"
+#include "base/types.h"
 #include "tools/command.h"
 #include "tools/data_sample.h"
 #include "tools/imagined_data.h"
@@ -143,9 +145,13 @@ Result<DataSize> measure_all(const CapacityOptions& options) {
     if (!empty) return fail(empty.error());
     DataSize size;
     size.process_bytes = static_cast<double>(empty->resident_bytes);
-    for (const DataSample& sample : *samples)
+    std::vector<double> bytes_by_slot(kSlots);
+    for (const DataSample& sample : *samples) {
         if (auto measured = sample.measure(**server, options.demand.cluster, size); !measured)
             return fail(measured.error());
+        sample.add_slot_bytes(bytes_by_slot);
+    }
+    size.largest_slot_bytes = std::ranges::max(bytes_by_slot);
     return size;
 }
 

@@ -161,12 +161,10 @@ void DataSample::offer(SampleKey key) {
     ++group.keys;
     const auto bytes = static_cast<double>(key.payload.size());
     group.payload_bytes += bytes;
-    largest_payload_bytes_ = std::max(largest_payload_bytes_, bytes);
-    if (key.name.contains('{')) {
-        TaggedKeys& slot = tagged_[key_slot(key.name)];
-        ++slot.keys;
-        slot.payload_bytes += bytes;
-    }
+    SlotSample& slot = slots_[key_slot(key.name)];
+    ++slot.keys;
+    slot.payload_bytes += bytes;
+    slot.largest_bytes = std::max(slot.largest_bytes, bytes);
     if (group.kept.size() < room_of_group(width)) {
         group.kept.push_back(std::move(key));
     } else if (const uint64_t place = random_.below(static_cast<uint64_t>(group.keys));
@@ -175,13 +173,13 @@ void DataSample::offer(SampleKey key) {
     }
 }
 
-double DataSample::largest_slot_bytes() const {
+void DataSample::add_slot_bytes(std::vector<double>& bytes_by_slot) const {
+    // Neither a few keys nor one large key say anything about the slot's other keys.
     constexpr double kMinKeysToExtrapolate = 10;
-    double largest = largest_payload_bytes_;
-    for (const auto& [number, slot] : tagged_)
-        largest = std::max(largest,
-                           slot.payload_bytes * (slot.keys < kMinKeysToExtrapolate ? 1 : all_keys_ / keys_));
-    return largest;
+    for (const auto& [number, slot] : slots_) {
+        const double scale = slot.keys < kMinKeysToExtrapolate ? 1 : all_keys_ / keys_;
+        bytes_by_slot[number] += slot.largest_bytes + (slot.payload_bytes - slot.largest_bytes) * scale;
+    }
 }
 
 Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& size) const {
@@ -220,7 +218,6 @@ Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& si
         if (!paged && records / keys > kLargeBlock) size.record_bytes += keys * kPage;
     }
     size.keys += all_keys_;
-    size.largest_slot_bytes = std::max(size.largest_slot_bytes, largest_slot_bytes());
     size.records += all_keys_ + pages;
     size.index_bytes += index_bytes(all_keys_) + index_bytes(pages);
     return {};

@@ -30,21 +30,18 @@ class DataSample {
 
     /// Adds the size of one copy of all keys.
     Result<void> measure(TrialServer& server, bool cluster, DataSize& size) const;
+    /// Adds an estimate of each slot's payload bytes to its element. It is too low for small slots.
+    void add_slot_bytes(std::vector<double>& bytes_by_slot) const;
 
   private:
     struct Group {
         double keys = 0, payload_bytes = 0;
         std::vector<SampleKey> kept;
     };
-    struct TaggedKeys {
-        double keys = 0, payload_bytes = 0;
+    struct SlotSample {
+        double keys = 0, payload_bytes = 0, largest_bytes = 0;
     };
-
-    /// Estimates the payload bytes of the largest key or hash tag among all keys.
-    double largest_slot_bytes() const;
-
-    std::map<uint16_t, TaggedKeys> tagged_;  // by slot
-    double largest_payload_bytes_ = 0;
+    std::map<uint16_t, SlotSample> slots_;
     std::map<std::pair<uint8_t, int>, Group> groups_;  // by type and by the payload's size, a power of two
     double keys_ = 0, all_keys_ = 0;
     Rng random_{1};

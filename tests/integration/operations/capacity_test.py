@@ -163,7 +163,9 @@ def check_hash_tag(words):
         node = Node(words.server, root, "tagged").start().wait_ready()
         for name, exit_code in (("{%d}", 0), ("{tenant}%d", 1)):
             with node.client(60) as client:
-                client.pipeline([["FLUSHALL"], *(["SET", name % number, text(0, 10_000)] for number in range(200))])
+                client.call("FLUSHALL")
+                for number in range(200):
+                    client.pipeline([["SELECT", number % 4], ["SET", name % number, text(0, 10_000)]])
             said = subprocess.run([words.torc, "capacity", "--server", words.server, "--from", f"127.0.0.1:{node.port}",
                                    "--growth", "100000", "--node-memory", "1gb"],
                                   check=False, capture_output=True, text=True)
