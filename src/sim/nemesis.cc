@@ -131,6 +131,7 @@ void Nemesis::restart(unsigned machine) {
 }
 
 void Nemesis::begin_fault() {
+    if (options_.stalls && rng_.one_in(2)) return clog();
     switch (rng_.below(26)) {
         case 0:
         case 1:
@@ -323,7 +324,9 @@ void Nemesis::clog() {
     if (from != to) count(FaultClass::clog);
     Values& clogs = clogs_[{from, to}];
     cluster_.net.set_clog(from, to, one_more(clogs, us));
-    lasting(500 * kMs, 3 * kSecond,
+    constexpr int64_t kStallUs = 2800 * kMs;  // longer than a forwarded command's deadline
+    if (options_.stalls) cluster_.net.stall(from, to, cluster_.events.now_us() + kStallUs);
+    lasting(options_.stalls ? kStallUs : 500 * kMs, 3 * kSecond,
             [this, from, to, us, &clogs] { cluster_.net.set_clog(from, to, one_less(clogs, us)); });
 }
 

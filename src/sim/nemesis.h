@@ -35,6 +35,7 @@ class Nemesis {
         bool changes_coordinators = false;  // from one to all, and back
         bool changes_factor = false;        // between 3 and 5 copies
         bool early_reaping = false;         // the faults of step_reaping() too
+        bool stalls = false;  // half of the faults are clogs that also stall the data links
         int64_t pace = 1;                   // divides the length of faults and the time between them
     };
     /// `calm` is kept at the number of the current period without faults, or at 0 during faults.

@@ -320,7 +320,7 @@ void Observer::on_sent(unsigned from, unsigned to, unsigned lane, std::string_vi
                 if (Watched* const key = find(name)) key->asked[from] = cluster_.events.now_us();
         } else if (message->kind == BusKind::forward_reply) {
             const auto reply = decode_forward_reply(message->body);
-            if (!reply) continue;
+            if (!reply || reply->status == BusStatus::trace) continue;  // the outcome follows a trace
             const bool was_late = late_.erase({to, from, lane, reply->op}) != 0;
             if (was_late && reply->status == BusStatus::done)
                 fail(fmt::format("machine {} ran what machine {} had sent it after its deadline", from, to));

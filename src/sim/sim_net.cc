@@ -219,7 +219,10 @@ void SimNet::transmit(const std::shared_ptr<Connection>& link, int side, std::st
 void SimNet::push(const std::shared_ptr<Connection>& link, int to_side, Packet packet) {
     Connection::End& end = link->ends[to_side];
     if (end.closed) return;
-    const int64_t us = events_.now_us() + delay_us(link->ends[1 - to_side].machine, end.machine);
+    const unsigned from = link->ends[1 - to_side].machine;
+    int64_t us = events_.now_us() + delay_us(from, end.machine);
+    if (const auto stall = stalls_.find({from, end.machine}); stall != stalls_.end() && link->lane != kControlLane)
+        us = std::max(us, stall->second);
     packet.arrival_us = end.last_arrival_us = std::max(us, end.last_arrival_us);
     end.waiting_bytes += packet.frame.size();
     end.arriving.push_back(std::move(packet));

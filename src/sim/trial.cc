@@ -89,7 +89,8 @@ class Trial {
                     .guests = extras_.threads > 1,
                     .changes_coordinators = extras_.workload.mixes_slots,
                     .changes_factor = !options.plain && options.seed % 11 == 7,
-                    .early_reaping = extras_.early_reaping},
+                    .early_reaping = extras_.early_reaping,
+                    .stalls = options.stalls},
                    rng_.next()),
           observer_(cluster_, always_sync_, only_deaths_ && extras_.datacenters == 1) {
         for (const std::string& key : workload_.keys()) observer_.watch(key);

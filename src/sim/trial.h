@@ -25,6 +25,7 @@ struct TrialOptions {
     bool faults = true;
     bool plain = false;  // without the later faults and keys (docs/internals/simulator.md)
     bool early_reaping = false;  // whatever the seed
+    bool stalls = false;         // Nemesis::Options::stalls
     bool sharded = false;        // whatever the seed; only for sim/linearizable_trial.h
     bool finale = true;  // see Nemesis::step_finale(); never with `plain`
 };

@@ -1,6 +1,6 @@
 // The simulator's command line:
 //
-//   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain] [--no-finale] [--early-reaping]
+//   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain] [--no-finale] [--early-reaping] [--stalls]
 //   vopr --seeds A..B [--jobs 2] [--first] [--for 60]
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
@@ -94,6 +94,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     line.flag("--plain", arguments.trial.plain);
     line.flag("--no-finale", arguments.trial.finale, false);
     line.flag("--early-reaping", arguments.trial.early_reaping);
+    line.flag("--stalls", arguments.trial.stalls);
     line.flag("--linearizable", [&] { arguments.level = CheckedLevel::linearizable; });
     line.flag("--strict", [&] { arguments.level = CheckedLevel::strict; });
     line.flag("--leases", arguments.attacks_leases);
@@ -142,7 +143,7 @@ void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<
     const TrialOptions& options = arguments.trial;
     std::string text = fmt::format("seed {} FAILED\n", seed);
     for (size_t i = 0; i < wrong.size() && i < 20; ++i) text += "  " + wrong[i] + "\n";
-    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{}{} --verbose\n", seed, options.seconds,
+    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{}{}{} --verbose\n", seed, options.seconds,
                         arguments.attacks_leases                   ? " --leases"
                         : !arguments.level                         ? ""
                         : arguments.level == CheckedLevel::strict ? " --strict"
@@ -150,6 +151,7 @@ void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<
                         options.sharded ? " --sharded" : "",
                         options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
                         options.finale ? "" : " --no-finale", options.early_reaping ? " --early-reaping" : "",
+                        options.stalls ? " --stalls" : "",
                         arguments.mutant.empty() ? "" : " --mutant " + arguments.mutant);
     fmt::print("{}", text);
     std::fflush(stdout);
@@ -241,7 +243,7 @@ int run(int argc, char** argv) {
         fmt::print(stderr,
                    "usage: vopr --seed N | --seeds A..B | --commit-seeds N [--jobs J] [--seconds S] [--for S]\n"
                    "            [--verbose] [--log] [--no-faults] [--no-finale]\n"
-                   "            [--plain] [--early-reaping], or --linearizable | --strict [--sharded], or --leases\n");
+                   "            [--plain] [--early-reaping] [--stalls], or --linearizable | --strict [--sharded], or --leases\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);
