@@ -159,7 +159,7 @@ def run(words, root):
         file.write(f"""nodes {' '.join(f'127.0.0.1:{node.port}' for node in cluster.nodes)}
 start-command {script} {root} {options}
 stop-command {script} {root} {options}
-grow-load 50
+grow-load 150
 max-nodes 5
 grow-after 2
 shrink-after 6
