@@ -176,7 +176,8 @@ void DataSample::offer(SampleKey key) {
 void DataSample::add_slot_bytes(std::vector<double>& bytes_by_slot) const {
     // Neither a few keys nor one large key say anything about the slot's other keys.
     constexpr double kMinKeysToExtrapolate = 10;
-    for (const auto& [number, slot] : slots_) {
+    for (size_t number = 0; number < slots_.size(); ++number) {
+        const SlotSample& slot = slots_[number];
         const double scale = slot.keys < kMinKeysToExtrapolate ? 1 : all_keys_ / keys_;
         bytes_by_slot[number] += slot.largest_bytes + (slot.payload_bytes - slot.largest_bytes) * scale;
     }

@@ -9,6 +9,7 @@
 
 #include "base/random/rng.h"
 #include "base/result.h"
+#include "base/types.h"
 #include "client/command_pipe.h"
 #include "tools/scaling/cluster_size.h"
 #include "tools/trial_server.h"
@@ -41,7 +42,7 @@ class DataSample {
     struct SlotSample {
         double keys = 0, payload_bytes = 0, largest_bytes = 0;
     };
-    std::map<uint16_t, SlotSample> slots_;
+    std::vector<SlotSample> slots_ = std::vector<SlotSample>(kSlots);
     std::map<std::pair<uint8_t, int>, Group> groups_;  // by type and by the payload's size, a power of two
     double keys_ = 0, all_keys_ = 0;
     Rng random_{1};
