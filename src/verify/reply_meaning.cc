@@ -1,7 +1,6 @@
 #include "verify/reply_meaning.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "base/text/ascii.h"
 
@@ -31,11 +30,15 @@ int64_t number_in_reply(const ReplyTree& reply) {
     return parse_digits<int64_t>(reply.text).value_or(kOtherText);
 }
 
+void append_reply_numbers(const ReplyTree& reply, size_t first_item, Numbers& numbers) {
+    if (reply.kind != '*' || reply.is_null) return numbers.push_back(number_in_reply(reply));
+    for (size_t i = first_item; i < reply.items.size(); ++i) append_reply_numbers(reply.items[i], 0, numbers);
+}
+
 Numbers flatten_reply(const ReplyTree& reply, ReplyForm form) {
-    if (reply.kind != '*' || reply.is_null) return {number_in_reply(reply)};
     Numbers numbers;
-    for (size_t i = form == ReplyForm::key_first ? 1 : 0; i < reply.items.size(); ++i)
-        std::ranges::copy(flatten_reply(reply.items[i], ReplyForm::plain), std::back_inserter(numbers));
+    numbers.reserve(reply.items.size());
+    append_reply_numbers(reply, form == ReplyForm::key_first ? 1 : 0, numbers);
     if (form == ReplyForm::unordered) std::ranges::sort(numbers);
     return numbers;
 }
