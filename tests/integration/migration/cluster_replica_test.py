@@ -18,7 +18,7 @@ from harness.node import Node, Workplace, figure
 from harness.restore_model import differing
 from harness.tables import OPTIONS, damage_largest_table, merge
 from harness.wait import wait_for
-from replica_load import LONGEST_SHORT_EXPIRY_MS, TOTAL, Load, everything, fill
+from replica_load import LONGEST_SHORT_EXPIRY_MS, TOTAL, Load, everything, fill, library
 
 SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(10**9)))
 LOAD_SECONDS = 2
@@ -105,6 +105,27 @@ class ReplicaCase(unittest.TestCase):
             self.assertEqual(different[:10], [], f"SEED={SEED}")
             self.assertEqual(figure(redis, "unexpected_error_replies"), 0, redis.log_end())
         self.cluster.check_alive()
+
+
+class StreamStart(ReplicaCase):
+    def sync(self):
+        stream = self.enterContext(self.nodes[0].client())
+        stream.send([("SYNC",)])
+        size = next(line for line in stream.input if line != b"\n")
+        stream.input.read(int(size[1:]))
+        return stream
+
+    def test_functions_are_sent_only_when_they_change(self):
+        self.form(2, "--repl-ping-replica-period", "3600")
+        node = self.nodes[0]
+        node.call("FUNCTION", "LOAD", library("count0", 1))
+        streams = [self.sync(), self.sync()]
+        node.call("SET", "k", "v")
+        for stream in streams:
+            self.assertEqual([stream.read(), stream.read()], [[b"SELECT", b"0"], [b"SET", b"k", b"v"]])
+        node.call("FUNCTION", "DELETE", "count0")
+        for stream in streams:
+            self.assertEqual(stream.read(), [b"FUNCTION", b"FLUSH"])
 
 
 class Sharding(ReplicaCase):

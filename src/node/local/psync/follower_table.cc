@@ -181,6 +181,7 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
     has_had_replica_ |= by_stream && !follower.itself.only_data && call.node.cluster() == nullptr;
     if (is_torc) has_torc_replica_ = true;
     call.client.follows = true;
+    if (followers_.empty()) pinged_ms_ = call.now_ms;
     followers_.push_back(client.follower);
     client.handle->wake();
     log_notice("{} {} this node's data{}", call.client.address,

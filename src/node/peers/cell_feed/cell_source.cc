@@ -113,16 +113,27 @@ DatabaseNumbers CellSource::ring_numbers() const {
 }
 
 DatabaseNumbers CellSource::sent_numbers() const {
-    const std::lock_guard guard(numbers_mutex_);
+    const std::lock_guard guard(sent_mutex_);
     return sent_numbers_;
 }
 
 void CellSource::set_sent_numbers(const DatabaseNumbers& numbers) {
-    const std::lock_guard guard(numbers_mutex_);
+    const std::lock_guard guard(sent_mutex_);
     sent_numbers_ = numbers;
 }
 
+bool CellSource::has_sent(const Functions::Libraries& libraries) const {
+    const std::lock_guard guard(sent_mutex_);
+    return sent_libraries_ == libraries;
+}
+
+void CellSource::set_sent_libraries(std::optional<Functions::Libraries> libraries) {
+    const std::lock_guard guard(sent_mutex_);
+    sent_libraries_ = std::move(libraries);
+}
+
 void CellSource::start(WorkerHost& host) {
+    set_sent_libraries(functions_.libraries());
     set_sent_numbers(ring_numbers());
     host_ = &host;
     journal_.reset();
@@ -160,17 +171,18 @@ Result<void> CellSource::on_timer(bool is_awaited) {
     return {};
 }
 
-/// After a snapshot, old and new replicas may have different libraries, so all are sent again.
 void CellSource::send_functions() {
-    const Epoch read = epoch();
-    Functions::Libraries libraries = functions_.libraries();
-    if (libraries == sent_libraries_ && libraries_sent_after_ == read.snapshots) return;
+    const Functions::Libraries libraries = functions_.libraries();
+    if (has_sent(libraries)) return;
     ChangeDraft draft;
     draft.add(0, {"FUNCTION", "FLUSH"});
     for (const auto& library : libraries) draft.add(0, {"FUNCTION", "LOAD", library->code});
-    if (!node_.followers.publish_if(draft, [this] { return is_on(); })) return;
-    sent_libraries_ = std::move(libraries);
-    libraries_sent_after_ = read.snapshots;
+    // No snapshot can begin during the callback.
+    (void)node_.followers.publish_if(draft, [&] {
+        if (!is_on()) return false;
+        set_sent_libraries(libraries);
+        return true;
+    });
 }
 
 void CellSource::send_batch() {
@@ -228,7 +240,9 @@ void CellSource::begin_snapshot(RdbWriter& out, bool field_expiry) {
     makes_snapshot_ = true;
     snapshot_shard_ = 0;
     out.begin(node_.environment.clock.wall_ms());
-    for (const auto& library : functions_.libraries()) out.add_function(library->code);
+    const Functions::Libraries libraries = functions_.libraries();
+    if (!has_sent(libraries)) set_sent_libraries(std::nullopt);  // earlier replicas have other libraries
+    for (const auto& library : libraries) out.add_function(library->code);
     const CellDumpTerms terms{node_.config.text("rdbcompression") != "no", field_expiry, sent_numbers()};
     snapshot_.emplace(*node_.store, *node_.cluster->snapshots, journal_, out, terms);
 }

@@ -56,6 +56,8 @@ class CellSource final : public ReplicaSource {
     DatabaseNumbers ring_numbers() const;
     DatabaseNumbers sent_numbers() const;
     void set_sent_numbers(const DatabaseNumbers& numbers);
+    bool has_sent(const Functions::Libraries& libraries) const;
+    void set_sent_libraries(std::optional<Functions::Libraries> libraries);
     void send_functions();
     void send_batch();
     /// Returns false if a snapshot has begun meanwhile, so that the batch must be sent without deltas.
@@ -73,14 +75,13 @@ class CellSource final : public ReplicaSource {
     std::atomic<ShardId> snapshot_shard_{0};
     std::atomic<uint64_t> ended_streams_{0}, begun_snapshots_{0};
     std::atomic<uint64_t> lost_stream_{UINT64_MAX};  // the Epoch::stream of a batch that couldn't be sent
-    mutable std::mutex numbers_mutex_;
+    mutable std::mutex sent_mutex_;
     DatabaseNumbers sent_numbers_;  // at the end of the stream, where a snapshot begins too
+    std::optional<Functions::Libraries> sent_libraries_;  // nothing if the replicas may have different ones
 
     std::atomic<bool> is_sending_{false};
     // ---- used by the task that `is_sending_` stands for, and by on_timer() while there is none
     int64_t rests_until_ns_ = 0;
-    Functions::Libraries sent_libraries_;
-    uint64_t libraries_sent_after_ = 0;  // as Epoch::snapshots
 };
 
 }  // namespace torc
