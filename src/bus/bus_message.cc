@@ -193,7 +193,9 @@ void append_message(std::string& frame, const ChangedMessage& message) {
 
 void append_message(std::string& frame, const WrittenMessage& message) {
     const MessageScope scope(frame, BusKind::written);
-    append_le<uint64_t>(frame, message.client);
+    const auto& age = message.read_age_ns;
+    append_le<uint64_t>(frame,
+                        age ? WrittenMessage::kMergeBit | static_cast<uint64_t>(*age) : message.client);
     for (const std::string_view key : message.keys) append_string(frame, key);
 }
 
@@ -585,7 +587,11 @@ std::optional<ChangedMessage> decode_changed(std::string_view body) {
 
 std::optional<WrittenMessage> decode_written(std::string_view body) {
     WireReader reader(body);
-    WrittenMessage message{reader.u64(), {}};
+    WrittenMessage message;
+    if (const uint64_t head = reader.u64(); (head & WrittenMessage::kMergeBit) != 0)
+        message.read_age_ns = static_cast<int64_t>(head & ~WrittenMessage::kMergeBit);
+    else
+        message.client = head;
     while (reader.ok() && reader.left() != 0) message.keys.push_back(read_string(reader));
     return reader.finish(std::move(message));
 }

@@ -333,6 +333,9 @@ struct ChangedMessage {
 struct WrittenMessage {
     uint64_t client = 0;  // the id of the receiver's connection that has changed the keys
     std::vector<std::string_view> keys;
+    /// Set instead of `client` for a merge: the sender last served the old values at least this long ago.
+    std::optional<int64_t> read_age_ns = std::nullopt;
+    static constexpr uint64_t kMergeBit = uint64_t{1} << 63;
     static constexpr uint16_t kSince = 10;
 };
 

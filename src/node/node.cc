@@ -515,6 +515,7 @@ Result<void> Node::open_cluster() {
     core_->promises = parts_->promise_file.get();
     core_->followers.attach(*core_->store, std::make_unique<CellSource>(*core_, parts_->faces.functions()));
     core_->tracking.is_on_cluster(core_->cluster->tracking_peers);
+    core_->cluster->changed_keys.use_clock(environment.clock);
     core_->cluster->changed_keys.mirror_in(core_->news_wishes, KeyNews::kChanges);
     core_->shared_users = std::make_unique<SharedUsers>(core_->users, parts_->faces.clients(),
                                                         environment.disk, environment.clock, directory);

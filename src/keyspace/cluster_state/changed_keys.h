@@ -12,10 +12,12 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/time.h"
 #include "base/types.h"
 
 namespace torc {
@@ -25,6 +27,13 @@ class ChangedKeys {
     /// Covers the lead of a write's stamp over the time (invariant 14), and the skew between nodes.
     static constexpr int64_t kMarginMs = 1500;
 
+    struct Report {
+        std::string key;
+        std::optional<int64_t> read_ns;  // monotonic: the old value wasn't served after this time
+    };
+
+    /// Without a clock, reports have no read time. Call it before any other thread uses the object.
+    void use_clock(const Clock& clock) { clock_ = &clock; }
     /// Keeps `flag` set in `flags` while wanted(). Call it before any other thread uses the object.
     void mirror_in(std::atomic<unsigned>& flags, unsigned flag) {
         flags_ = &flags;
@@ -40,20 +49,23 @@ class ChangedKeys {
     void note_read(const KeyRef& cell, int64_t now_ms);
     /// `written_ms` is the time of the newest write in the old or the new copy.
     void note_merge(const KeyRef& cell, int64_t written_ms);
-    /// Returns the keys to report.
-    std::vector<std::string> take();
+    std::vector<Report> take();
 
   private:
     static constexpr size_t kReadTimes = 16'384;
+    struct ReadTime {
+        std::atomic<int64_t> cluster_ms{0}, monotonic_ns{0};  // 0: never
+    };
 
+    const Clock* clock_ = nullptr;
     std::atomic<unsigned>* flags_ = nullptr;
     unsigned flag_ = 0;
     std::atomic<bool> wanted_{false}, reports_all_{false};
     std::atomic<int64_t> now_ms_{0};
-    std::array<std::atomic<int64_t>, kReadTimes> read_ms_{};  // 0: never
-    std::array<std::atomic<int64_t>, kShards> shard_read_ms_{};
+    std::array<ReadTime, kReadTimes> by_hash_;
+    std::array<ReadTime, kShards> by_shard_;
     std::mutex mutex_;
-    std::vector<std::string> keys_;
+    std::vector<Report> reports_;
 };
 
 }  // namespace torc

@@ -1,5 +1,6 @@
 #include "node/peers/invalidation_relay.h"
 
+#include <algorithm>
 #include <string>
 
 #include "node/local/pubsub/tracking_table.h"
@@ -12,6 +13,8 @@ constexpr int64_t kRenewTrackingMs = 1000;
 constexpr size_t kMaxInvalidationBytes = size_t{1} << 20;
 /// So do the clients of a peer with more unsent bytes.
 constexpr size_t kMaxQueuedForInvalidations = size_t{32} << 20;
+/// A peer's clock may run faster than ours, so the ages that it reports are shortened by one part in this.
+constexpr int64_t kReadAgeDriftDivisor = 256;
 
 }  // namespace
 
@@ -38,6 +41,7 @@ void InvalidationRelay::on_link_down(NodeId peer) {
 /// A subscription only ends by lapsing. A message that ended it could overtake another worker's new one.
 void InvalidationRelay::on_timer(int64_t wall_ms) {
     cluster_.changed_keys.on_tick(wall_ms, links_.peer_older_than(WrittenMessage::kSince) != nullptr);
+    maintain_own_writes();
     if (clock_.now_ms() - renewed_ms_ < kRenewTrackingMs) return;
     renewed_ms_ = clock_.now_ms();
     cluster_.tracking_peers.forget_silent(renewed_ms_);
@@ -53,19 +57,70 @@ void InvalidationRelay::report(std::span<const KeyChange> changes, CommandSender
     for (const KeyChange& change : changes)
         if (change.what != KeyChange::What::missed && change.what != KeyChange::What::named)
             message.keys.emplace_back(change.key);
-    if (!message.keys.empty()) send(message, sender);
+    if (message.keys.empty()) return;
+    if (sender.link == 0 && sender.client != 0)
+        confirm_own_writes(message.keys, sender.client, cluster_.self);
+    send(message, sender);
 }
 
 void InvalidationRelay::report_merges() {
-    const std::vector<std::string> keys = cluster_.changed_keys.take();
-    if (keys.empty()) return;
-    const ChangedMessage message{{keys.begin(), keys.end()}};
-    tracking_.tell_changed(message.keys, 0);
-    send(message, {});
+    const std::vector<ChangedKeys::Report> reports = cluster_.changed_keys.take();
+    const int64_t now_ns = clock_.now_ns();
+    ChangedMessage untimed;
+    for (const auto& [key, read_ns] : reports) {
+        if (read_ns) {
+            tracking_.own_writes().add({key, cluster_.self, *read_ns, now_ns});
+            send(ChangedMessage{{key}}, {}, std::max<int64_t>(now_ns - *read_ns, 0));
+        } else {
+            untimed.keys.emplace_back(key);
+        }
+    }
+    tracking_.tell_merges(now_ns);
+    if (untimed.keys.empty()) return;
+    tracking_.tell_changed(untimed.keys, 0);
+    send(untimed, {});
+}
+
+void InvalidationRelay::on_written(NodeId peer, const WrittenMessage& message) {
+    const int64_t now_ns = clock_.now_ns();
+    if (const auto age_ns = message.read_age_ns) {
+        // The time in transit makes the read look later than it was, which can only add an invalidation.
+        const int64_t read_ns = now_ns - (*age_ns - *age_ns / kReadAgeDriftDivisor);
+        for (const std::string_view key : message.keys)
+            tracking_.own_writes().add({std::string(key), peer, read_ns, now_ns});
+    } else {
+        confirm_own_writes(message.keys, message.client, peer);
+        tracking_.tell_changed(message.keys, message.client);
+    }
+    tracking_.tell_merges(now_ns);
+}
+
+void InvalidationRelay::confirm_own_writes(std::span<const std::string_view> keys, uint64_t client,
+                                           NodeId node) {
+    note_unanswered_writes();
+    for (const std::string_view key : keys)
+        tracking_.own_writes().confirm(key, client, node, clock_.now_ns());
+}
+
+void InvalidationRelay::note_unanswered_writes() {
+    const ClusterCounters& counters = cluster_.counters;
+    tracking_.own_writes().note_unanswered(counters.in_doubt + counters.writes_finished, clock_.now_ns());
+}
+
+void InvalidationRelay::maintain_own_writes() {
+    note_unanswered_writes();
+    // Reads that wait for a suspect are sent elsewhere, while the writes before them may still be reported.
+    const auto topology = cluster_.topology();
+    for (const Peer& peer : topology->peers)
+        if (peer.liveness == Liveness::suspect && links_.dialled(peer.id) != nullptr)
+            tracking_.own_writes().suspend(clock_.now_ns());
+    tracking_.tell_merges(clock_.now_ns());
+    tracking_.own_writes().forget_old(clock_.now_ns());
 }
 
 /// The sender's node gets the report on the link of the reply, so that it arrives before the client goes on.
-void InvalidationRelay::send(const ChangedMessage& message, CommandSender sender) {
+void InvalidationRelay::send(const ChangedMessage& message, CommandSender sender,
+                             std::optional<int64_t> read_age_ns) {
     size_t bytes = 0;
     for (const std::string_view key : message.keys) bytes += key.size() + sizeof(uint32_t);
     PeerLink* const back = links_.find(sender.link);
@@ -78,6 +133,8 @@ void InvalidationRelay::send(const ChangedMessage& message, CommandSender sender
             cluster_.tracking_peers.missed(peer);
         else if (has_sent_it)
             append_message(links_.frame_of(*link), WrittenMessage{sender.client, message.keys});
+        else if (read_age_ns && link->version() >= WrittenMessage::kSince)
+            append_message(links_.frame_of(*link), WrittenMessage{0, message.keys, read_age_ns});
         else
             append_message(links_.frame_of(*link), message);
     }
@@ -99,7 +156,7 @@ bool InvalidationRelay::on_message(PeerLink& link, const BusFrameReader::Message
     } else if (message.kind == BusKind::written) {
         const auto written = decode_written(message.body);
         if (!written) return false;
-        tracking_.tell_changed(written->keys, written->client);
+        on_written(link.peer, *written);
     } else {
         const auto changed = decode_changed(message.body);
         if (!changed) return false;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -47,7 +48,11 @@ class InvalidationRelay {
   private:
     void subscribe(PeerLink& link);
     void report_merges();
-    void send(const ChangedMessage& message, CommandSender sender);
+    void send(const ChangedMessage& message, CommandSender sender, std::optional<int64_t> read_age_ns = {});
+    void on_written(NodeId peer, const WrittenMessage& message);
+    void confirm_own_writes(std::span<const std::string_view> keys, uint64_t client, NodeId node);
+    void note_unanswered_writes();
+    void maintain_own_writes();
 
     TrackingTable& tracking_;
     ClusterCore& cluster_;

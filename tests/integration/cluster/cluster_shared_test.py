@@ -13,7 +13,8 @@ import unittest
 import redis
 
 from harness.cases import EndingTestCase
-from harness.cluster import PATIENT, three_nodes
+from harness.cluster import PATIENT, default_cluster, three_nodes
+from harness.node import Workplace
 from harness.wait import wait_for
 
 SERVER = None
@@ -141,6 +142,25 @@ class Shared(EndingTestCase):
             self.assertEqual(line[2], "slave")
             self.assertNotEqual(masters[line[3]], line[1])
             self.assertIn(line[1], masters.values())
+
+
+class NoLoop(EndingTestCase):
+    def test_former_coordinators_do_not_report_a_clients_own_writes(self):
+        cluster, own, others = default_cluster(SERVER, self.enterContext(Workplace("noloop")), *PATIENT)
+        self.addCleanup(cluster.stop)
+        keys = [f"own{number}" for number in range(30)]
+        client = self.enterContext(own.client(60))
+        client.call("HELLO", "3")
+        client.call("CLIENT", "TRACKING", "ON", "BCAST", "NOLOOP")
+        client.pipeline([("GET", key) for key in keys])
+        others[0].call("LMPOP", 2, "{a}absent", "{b}absent", "LEFT")  # switches to one coordinator
+        time.sleep(0.3)
+        client.send([("SET", key, 1) for key in keys])
+        time.sleep(0.5)
+        client.send([("PING",)])
+        self.assertEqual(list(iter(client.read, b"PONG")), [b"OK"] * len(keys))
+        others[1].call("SET", keys[0], 2)
+        self.assertEqual(client.read(), [b"invalidate", [keys[0].encode()]])
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ TEST(ChangedKeys, AMergeIsReportedOnlyAfterAReadOfItsHashAndItsShard) {
     changed.note_merge({"read", 7, 0}, kReadAtMs);
     changed.note_merge({"same hash", 7, kSlotsPerShard}, kReadAtMs);
     changed.note_merge({"same shard", 8, 0}, kReadAtMs);
-    EXPECT_THAT(changed.take(), testing::ElementsAre("read"));
+    EXPECT_THAT(changed.take(), testing::ElementsAre(testing::Field(&ChangedKeys::Report::key, "read")));
 }
 
 }  // namespace

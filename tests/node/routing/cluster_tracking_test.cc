@@ -42,6 +42,13 @@ class ClusterTrackingTest : public ClusterFixture {
                 keys.insert(keys.end(), changed->keys.begin(), changed->keys.end());
         return keys;
     }
+    std::vector<std::string> merges_told_to(NodeId peer) {
+        std::vector<std::string> keys;
+        for (const Sent& sent : sent_to(peer, BusKind::written))
+            if (const auto written = decode_written(sent.body); written && written->read_age_ns)
+                keys.insert(keys.end(), written->keys.begin(), written->keys.end());
+        return keys;
+    }
 };
 
 TEST_F(ClusterTrackingTest, AMergeIsReportedOnlyIfTheStaleCopyMayHaveBeenRead) {
@@ -74,16 +81,16 @@ TEST_F(ClusterTrackingTest, AnOlderPeerGetsAllMergesAndNoNewMessage) {
 
 TEST_F(ClusterTrackingTest, NodesWithSuchClientsAreTold) {
     merge("k1", "v");
-    EXPECT_THAT(changed_keys_told_to(kC), IsEmpty());
+    EXPECT_THAT(merges_told_to(kC), IsEmpty());
     answer(kC, TrackingMessage{true});
     EXPECT_EQ(sent_to(kC, BusKind::telling).size(), 1U);
     read_own_copy("k1");
     merge("k1", "w");
-    EXPECT_THAT(changed_keys_told_to(kC), ElementsAre("k1"));
-    EXPECT_THAT(changed_keys_told_to(kB), IsEmpty());
+    EXPECT_THAT(merges_told_to(kC), ElementsAre("k1"));
+    EXPECT_THAT(merges_told_to(kB), IsEmpty());
     answer(kC, TrackingMessage{false});
     merge("k1", "x");
-    EXPECT_THAT(changed_keys_told_to(kC), IsEmpty());
+    EXPECT_THAT(merges_told_to(kC), IsEmpty());
 }
 
 TEST_F(ClusterTrackingTest, WhoMayHaveMissedSomethingForgetsEverything) {
@@ -114,6 +121,71 @@ TEST_F(ClusterTrackingTest, AChangeIsToldBehindTheValueThatItMayHaveReplaced) {
     EXPECT_EQ(client.take(), "");
     answer(kB, ForwardReply{.op = forwards[0].op(), .bytes = "$3\r\nold\r\n"});
     EXPECT_EQ(client.take(), "$3\r\nold\r\n" + invalidation(key));
+}
+
+/// A client with NOLOOP has sent a write to kB, just after this node served the key.
+class NoLoopOnACluster : public ClusterTrackingTest {
+  protected:
+    void SetUp() override {
+        ClusterTrackingTest::SetUp();
+        key_ = key_with_owners({kB});
+        client_ = &caching("BCAST NOLOOP");
+        id_ = std::stoull((*client_)("CLIENT ID").substr(1));
+        read_own_copy(key_);
+        clock.advance_ms(1);
+        (*client_)("SET " + key_ + " v");
+        op_ = sent_to(kB, BusKind::forward).at(0).op();
+    }
+    void report_write() { answer(kB, WrittenMessage{id_, {key_}}); }
+    void reply() { answer(kB, ForwardReply{.op = op_, .bytes = "+OK\r\n"}); }
+    void report_merge(NodeId replica, int64_t read_age_ms) {
+        answer(replica, WrittenMessage{0, {key_}, read_age_ms * 1'000'000});
+    }
+
+    std::string key_;
+    Connection* client_ = nullptr;
+    uint64_t id_ = 0, op_ = 0;
+};
+
+TEST_F(NoLoopOnACluster, ReadsBeforeTheWriteAddNoInvalidation) {
+    merge(key_, "v");
+    report_write();
+    reply();
+    report_merge(kC, 5);
+    pass_ms(200);
+    EXPECT_EQ(client_->take(), "+OK\r\n");
+}
+
+TEST_F(NoLoopOnACluster, ReadsThatMayFollowTheWriteAreInvalidated) {
+    report_write();
+    reply();
+    client_->take();
+    read_own_copy(key_);
+    merge(key_, "v");
+    EXPECT_EQ(client_->take(), invalidation(key_));
+    report_merge(kC, 1);
+    EXPECT_EQ(client_->take(), invalidation(key_));
+    report_merge(kB, 5);
+    EXPECT_EQ(client_->take(), invalidation(key_)) << "a pipelined read runs there before the report arrives";
+}
+
+TEST_F(NoLoopOnACluster, AWriteThatChangesNothingOnlyDelaysAMerge) {
+    reply();
+    merge(key_, "w");
+    pass_ms(200);
+    EXPECT_EQ(client_->take(), "+OK\r\n" + invalidation(key_));
+}
+
+TEST_F(NoLoopOnACluster, AReportAfterTheTimeoutExemptsNobody) {
+    std::string received;
+    for (int i = 0; i < 100 && !received.contains("INDOUBT"); ++i, received += client_->take()) pass_ms(100);
+    ASSERT_THAT(received, testing::HasSubstr("INDOUBT"));
+    (*client_)("SETNX " + key_ + " w");
+    op_ = sent_to(kB, BusKind::forward).at(0).op();
+    report_write();
+    reply();
+    report_merge(kC, 5);
+    EXPECT_THAT(client_->take(), testing::EndsWith(invalidation(key_)));
 }
 
 }  // namespace

@@ -81,16 +81,25 @@ void TrackingTable::note_own_write(const ClientState& client, const CommandSpec&
     }
 }
 
+void TrackingTable::expect_own_writes(const ClientState& client, const CommandSpec& spec, Args args) {
+    if (!client.tracking.no_loop || (spec.flags & (kWrite | kRunsCommands)) == 0) return;
+    std::vector<KeyPosition> positions;
+    find_keys(spec, args, positions);
+    for (const KeyPosition& position : positions)
+        own_writes_.expect(args[static_cast<size_t>(position.index)]);
+}
+
 void TrackingTable::routes(ClientState& client, const CommandSpec& spec, Args args, bool is_alone) {
     if (is_alone) note_own_write(client, spec, args);
-    if (!client.tracking.keeps_reads()) return;
+    if (!client.tracking.keeps_reads() && !client.tracking.no_loop) return;
     if (runs_queue(spec)) {
         for (const QueuedCommand& queued : client.queue)
             routes(client, *queued.spec,
                    std::vector<std::string_view>(queued.words.begin(), queued.words.end()), false);
         return;
     }
-    if ((spec.flags & (kReadonly | kRunsCommands)) == 0) return;
+    expect_own_writes(client, spec, args);
+    if (!client.tracking.keeps_reads() || (spec.flags & (kReadonly | kRunsCommands)) == 0) return;
     std::vector<KeyPosition> positions;
     find_keys(spec, args, positions);
     for (const KeyPosition& position : positions) remember(client, args[static_cast<size_t>(position.index)]);
@@ -166,12 +175,20 @@ void TrackingTable::tell_changed(std::span<const std::string_view> keys, uint64_
     tell(changes, by);
 }
 
+void TrackingTable::tell_merges(int64_t now_ns) {
+    for (OwnWrites::Merge& merge : own_writes_.take_ready(now_ns)) {
+        const KeyChange change{KeyChange::What::changed, 0, std::move(merge.key)};
+        invalidate_for_readers(change.key, merge.exempt_client, true);
+        invalidate_by_prefix({&change, 1}, merge.exempt_client);
+    }
+}
+
 bool TrackingTable::any() const {
     const std::lock_guard guard(mutex_);
     return !tracking_.empty();
 }
 
-void TrackingTable::invalidate_for_readers(std::string_view key, uint64_t by) {
+void TrackingTable::invalidate_for_readers(std::string_view key, uint64_t by, bool is_merge) {
     std::vector<Reader> readers;
     Part& part = part_of(key);
     {
@@ -180,7 +197,7 @@ void TrackingTable::invalidate_for_readers(std::string_view key, uint64_t by) {
         if (found == part.readers.end()) return;
         readers.swap(found->second);
         const auto own = std::ranges::find(readers, by, &Reader::client);
-        const bool keeps_own = own != readers.end() && own->outlasts_own_change;
+        const bool keeps_own = own != readers.end() && (is_merge || own->outlasts_own_change);
         if (keeps_own) {
             found->second.push_back(*own);
         } else {

@@ -21,6 +21,7 @@
 #include "commands/command.h"
 #include "commands/tracking.h"
 #include "keyspace/key_news.h"
+#include "node/local/pubsub/own_writes.h"
 
 namespace torc {
 
@@ -49,6 +50,9 @@ class TrackingTable final : public Tracking {
     /// Sends invalidations for changes that a cluster's nodes report
     /// (keyspace/cluster_state/tracking_peers.h).
     void tell_changed(std::span<const std::string_view> keys, uint64_t by);
+    OwnWrites& own_writes() { return own_writes_; }
+    /// Sends invalidations for the merges that own_writes() has ready.
+    void tell_merges(int64_t now_ns);
     void invalidate_all();
     /// Sends one connection an invalidation of the keys, or of all keys if `keys` is null.
     void invalidate_for(uint64_t client, const std::vector<std::string_view>* keys) {
@@ -86,10 +90,12 @@ class TrackingTable final : public Tracking {
     Part& part_of(std::string_view key) { return parts_[std::hash<std::string_view>{}(key) % kParts]; }
     void remember(const ClientState& client, std::string_view key);
     void note_own_write(const ClientState& client, const CommandSpec& spec, Args args);
+    void expect_own_writes(const ClientState& client, const CommandSpec& spec, Args args);
     void update_interest();  // mutex_ is held
     void make_room();
     void forget_all();
-    void invalidate_for_readers(std::string_view key, uint64_t by);
+    /// After a merge, `by` always stays a reader.
+    void invalidate_for_readers(std::string_view key, uint64_t by, bool is_merge = false);
     void invalidate_by_prefix(std::span<const KeyChange> changes, uint64_t by);
     /// Removes the keys that the connection's user may not read at this moment.
     void keep_readable(uint64_t client, std::vector<std::string_view>& keys);
@@ -104,6 +110,7 @@ class TrackingTable final : public Tracking {
     std::atomic<size_t> keys_{0}, items_{0};
     std::atomic<size_t> next_part_{0};  // the next to evict from
     std::array<Part, kParts> parts_;
+    OwnWrites own_writes_;
 
     mutable std::mutex mutex_;
     std::map<uint64_t, bool> tracking_;                            // by client id; true for BCAST
