@@ -1,0 +1,36 @@
+{{- if .Values.backup.claim }}
+{{- $name := include "torc.name" . -}}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-backup
+  labels: {{ include "torc.labels" . }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      template:
+        metadata:
+          labels: {app: {{ $name }}-backup}
+        spec:
+          {{- include "torc.pod" . | nindent 10 }}
+          restartPolicy: Never
+          containers:
+            - name: backup
+              {{- include "torc.container" . | nindent 14 }}
+              command: [torc, backup, /backup/{{ $name }}]
+              args: [--from, "{{ $name }}:6379", --keep, {{ .Values.backup.keep }}{{ include "torc.tlsOptions" . }}]
+              env: {{- include "torc.passwordVariable" . | nindent 16 }}
+              resources: {{- toYaml .Values.jobResources | nindent 16 }}
+              volumeMounts:
+                - {name: backup, mountPath: /backup}
+                {{- if .Values.tls.secret }}
+                - {{ include "torc.tlsMount" . }}
+                {{- end }}
+          volumes:
+            - {name: backup, persistentVolumeClaim: {claimName: {{ quote .Values.backup.claim }}}}
+            {{- if .Values.tls.secret }}
+            - {{ include "torc.tlsVolume" . }}
+            {{- end }}
+{{- end }}
