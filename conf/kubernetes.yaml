@@ -1,4 +1,5 @@
-# Three nodes of a cluster in Kubernetes, each with a disk of its own.
+# Three nodes of a cluster in Kubernetes, for use without Helm. scripts/render-manifest generates this file from the
+# chart in packaging/helm/torc. docs/guide/kubernetes.md says how to grow, shrink and upgrade the cluster.
 #
 #     kubectl create secret generic torc --from-file=password --from-file=cluster-secret
 #     kubectl apply -f kubernetes.yaml
@@ -7,38 +8,28 @@
 # cluster by itself, so none is ready until you create it, once, when all three are running:
 #
 #     kubectl exec torc-0 -- redis-cli TORC.RING CREATE
-#
-# For cluster clients, add --cluster-client-port 7379 below, and that port to both services (docs/cluster/clients.md).
-#
-# To grow, raise `replicas`: a new node joins by itself.
-# To shrink, drain the last pod, lower `replicas` by one, and delete the pod's volume. A later pod would otherwise start
-# on that volume, as a node that has left the ring:
-#
-#     kubectl exec torc-3 -- torc drain && kubectl scale statefulset torc --replicas 3
-#     kubectl delete pvc data-torc-3
-#
-# Then make the other nodes forget it (CLUSTER FORGET, or the admin page). `torc autoscale` can run these steps for you
-# (docs/cluster/scaling.md). A restarted pod isn't drained: it comes back with its data within seconds.
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: torc-nodes
-  labels: {app: torc}
+  labels: {app: torc, app.kubernetes.io/name: torc, app.kubernetes.io/instance: "torc"}
 spec:
   # Nodes find each other by name, also before they are ready.
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {app: torc}
   ports:
-    - {name: clients, port: 6379}
     - {name: bus, port: 16379}
+    - {name: clients, port: 6379}
+    - {name: http, port: 9121}
 ---
 # For clients: any node that's ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: torc
-  labels: {app: torc}
+  labels: {app: torc, app.kubernetes.io/name: torc, app.kubernetes.io/instance: "torc"}
 spec:
   selector: {app: torc}
   ports:
@@ -49,6 +40,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: torc
+  labels: {app: torc, app.kubernetes.io/name: torc, app.kubernetes.io/instance: "torc"}
 spec:
   maxUnavailable: 1
   selector:
@@ -58,7 +50,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: torc
-  labels: {app: torc}
+  labels: {app: torc, app.kubernetes.io/name: torc, app.kubernetes.io/instance: "torc"}
 spec:
   serviceName: torc-nodes
   replicas: 3
@@ -68,16 +60,26 @@ spec:
     matchLabels: {app: torc}
   template:
     metadata:
-      labels: {app: torc}
+      labels: {app: torc, app.kubernetes.io/name: torc, app.kubernetes.io/instance: "torc"}
     spec:
-      # Allows time for a draining node to hand over its data, and for the final sync of the log.
-      terminationGracePeriodSeconds: 3600
+      automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
         fsGroup: 999
         fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 999
+        runAsNonRoot: true
+        runAsUser: 999
+        seccompProfile:
+          type: RuntimeDefault
+      # Allows time for a draining node to hand over its data, and for the final sync of the log.
+      terminationGracePeriodSeconds: 3600
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: torc}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -88,34 +90,52 @@ spec:
                   matchLabels: {app: torc}
       containers:
         - name: torc
-          image: torc:latest
+          image: torc:0.4.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [/bin/bash, -ec]
           args:
             - |
+              # Resident memory stays within 1.25 x maxmemory + 30 MB. Above 480 MB, three quarters of the limit ensure that.
+              ((MEMORY_MB >= 110)) || { echo "The memory limit must be at least 110Mi" >&2; exit 1; }
+              maxmemory=$((MEMORY_MB > 480 ? MEMORY_MB * 3 / 4 : (MEMORY_MB - 30) * 4 / 5))mb
               # Every process on the machine can read a command line, so the secrets go through standard input. They
               # are written as \xNN, since they may contain quotes or blanks.
               escaped() { printf %s "$1" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g'; }
               : "${REDISCLI_AUTH:?is empty}" "${CLUSTER_SECRET:?is empty}"
-              exec torc-server --dir /data --maxmemory 3gb --io-threads 2 --cluster-enabled yes \
-                --cluster-seeds torc-0.torc-nodes:16379,torc-1.torc-nodes:16379,torc-2.torc-nodes:16379 \
-                --cluster-announce-ip "$POD_IP" --cluster-announce-hostname "$HOSTNAME.torc-nodes" \
-                --http-port 9121 --http-bind "*" - <<END
+              exec torc-server --dir /data - <<END
+              maxmemory $maxmemory
+              io-threads 2
+              http-port 9121
+              http-bind * -::*
               requirepass "$(escaped "$REDISCLI_AUTH")"
+              cluster-announce-ip $POD_IP
+              cluster-announce-hostname $HOSTNAME.torc-nodes
+              cluster-enabled yes
+              cluster-port 16379
               cluster-secret "$(escaped "$CLUSTER_SECRET")"
+              cluster-seeds torc-0.torc-nodes:16379,torc-1.torc-nodes:16379,torc-2.torc-nodes:16379
+              replication-factor 3
               END
           env:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
+            - name: MEMORY_MB
+              valueFrom:
+                resourceFieldRef: {resource: limits.memory, divisor: 1Mi}
             - name: REDISCLI_AUTH
               valueFrom:
-                secretKeyRef: {name: torc, key: password}
+                secretKeyRef: {name: "torc", key: password}
             - name: CLUSTER_SECRET
               valueFrom:
-                secretKeyRef: {name: torc, key: cluster-secret}
+                secretKeyRef: {name: "torc", key: cluster-secret}
           ports:
-            - {name: clients, containerPort: 6379}
             - {name: bus, containerPort: 16379}
+            - {name: clients, containerPort: 6379}
             - {name: http, containerPort: 9121}
           # Loading a large directory takes a while. After that, /health answers at once in any cluster state.
           startupProbe:
@@ -137,8 +157,10 @@ spec:
                 # Does nothing unless the node is being drained. SIGTERM then stops it with all data written.
                 command: [torc, drain, --finish]
           resources:
-            requests: {cpu: "1", memory: 4Gi}
-            limits: {memory: 4Gi}
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: 1
           volumeMounts:
             - {name: data, mountPath: /data}
   volumeClaimTemplates:

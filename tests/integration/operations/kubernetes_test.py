@@ -44,9 +44,10 @@ class Pod:
 
     def command(self, words):
         environment = {"PATH": f"{BIN}:{os.environ['PATH']}", "HOSTNAME": self.name}
+        fields = {"POD_IP": self.place.host, "MEMORY_MB": "4096"}
         for variable in self.container["env"]:
             secret = variable["valueFrom"].get("secretKeyRef")
-            environment[variable["name"]] = SECRETS[secret["key"]] if secret else self.place.host
+            environment[variable["name"]] = SECRETS[secret["key"]] if secret else fields[variable["name"]]
         return {"args": [*self.place.prefix, "unshare", "--mount", "sh", "-c", WITH_HOSTS, self.hosts, *words],
                 "env": environment, "preexec_fn": die_with_parent}
 
