@@ -20,6 +20,7 @@ set(TORC_STAGES
   "linearizable-seeds=^vopr.linearizable"
   "seeds=^vopr"
   "compat=^compat"
+  "helm=helm"
   "package=package"
   "upgrades=upgrade"
   "failures=partial_failures"

@@ -207,6 +207,7 @@ torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND ${p
 set(kubernetes_test ${python} ${here}/operations/kubernetes_test.py ${server} ${tool})
 torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernetes_test} -k volume -k caught_up)
 torc_test(FULL NAME process.kubernetes_all LABELS process TIMEOUT 400 COMMAND ${kubernetes_test})
+torc_test(FULL NAME process.helm LABELS process TIMEOUT 2400 COMMAND ${python} ${here}/operations/helm_test.py ${server} ${tool})
 # Each without its option for more: a few types, the shortest load.
 torc_test(FULL NAME process.capacity LABELS process TIMEOUT 400 COMMAND ${python} ${here}/operations/capacity_test.py ${server} ${tool} --quick)
 torc_test(NAME process.autoscale_config LABELS process TIMEOUT 60 COMMAND ${python} ${here}/operations/autoscale_config_test.py ${tool})
