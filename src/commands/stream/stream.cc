@@ -169,7 +169,6 @@ std::optional<StreamId> new_id(Call& call, std::string_view word, StreamId last)
     }
     const auto id = stream_id_argument(call, word);
     if (!id) return std::nullopt;
-    if (*id == StreamId{}) return call.refuse("ERR The ID specified in XADD must be greater than 0-0");
     if (*id <= last) return call.refuse(kTooSmall);
     return id;
 }
@@ -244,6 +243,8 @@ void xadd(Call& call) {
     if (!check_limit(call, trim)) return;
     if (words < 2 || words % 2 != 0)
         return call.reply.error("ERR wrong number of arguments for 'xadd' command");
+    if (id_word != "*" && !id_word.ends_with("-*") && parse_stream_id(id_word) == StreamId{})
+        return call.reply.error("ERR The ID specified in XADD must be greater than 0-0");
 
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
