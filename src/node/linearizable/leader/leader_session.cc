@@ -301,7 +301,10 @@ void LeaderSession::on_reply(std::string_view reply) {
         has_timed_out_ |= reply != kCalledReply;
         replies_.add(ReplyType::called, number, no_condition());
     } else {
-        has_timed_out_ = false;
+        // A key that has got another type meanwhile doesn't turn a timeout into an error.
+        std::string timeout;
+        if (std::exchange(has_timed_out_, false) && reply.starts_with("-WRONGTYPE"))
+            reply = timeout = executor_->client().unblocked_reply(Unblock::timeout);
         if (!running_->awaited.has_changes && !mutant("read-without-receipt")) receipts_.add(number, reply);
         if (const std::string_view trace = executor_->trace(); !trace.empty())
             replies_.add(ReplyType::trace, number, running_->awaited, trace);
