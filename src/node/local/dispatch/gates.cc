@@ -232,7 +232,8 @@ bool logs_take_inner_command(const GateInput& in, std::string& why) {
 }
 
 bool fits_entry_limit(const GateInput& in, std::string& why) {
-    if (!has(in, kWrite)) return true;
+    // A cell or a transaction's step may hold many entries, which their coordinator has accepted.
+    if (!has(in, kWrite) || has(in, kInternal)) return true;
     const auto limit =
         static_cast<uint64_t>(in.node.config.live.max_entry_bytes.load(std::memory_order_relaxed));
     for (const std::string_view arg : in.args)
