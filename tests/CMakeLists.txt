@@ -70,7 +70,15 @@ target_precompile_headers(test_pch PRIVATE <gtest/gtest.h> <gmock/gmock.h> <algo
 add_library(fixed_seed OBJECT fixed_seed.cc)
 target_link_libraries(fixed_seed PRIVATE torc_base GTest::gmock GTest::gtest_main)
 
-foreach(folder base tls resp client types rdb import export tools verify script engine cluster consensus repl commands stats health http sentinel bus keyspace control node sim server scenarios)
+# The transaction protocol with its planted bugs, which its model must catch.
+file(GLOB protocol_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/transaction/*.cc)
+add_library(transaction_mutants STATIC ${protocol_sources})
+target_link_libraries(transaction_mutants PUBLIC torc_cluster torc_types)
+target_compile_definitions(transaction_mutants PUBLIC TORC_MUTANTS)
+target_compile_options(transaction_mutants PRIVATE -O1)
+set_target_properties(transaction_mutants PROPERTIES UNITY_BUILD ON EXPORT_COMPILE_COMMANDS OFF)
+
+foreach(folder base tls resp client types rdb import export tools verify script engine cluster consensus repl transaction commands stats health http sentinel bus keyspace control node sim server scenarios)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cc)
   if(NOT sources)
     continue()
@@ -90,6 +98,8 @@ foreach(folder base tls resp client types rdb import export tools verify script 
     set(subject torc_restore torc_scaling)
   elseif(folder STREQUAL "sim")
     set(subject torc_sim_cluster)
+  elseif(folder STREQUAL "transaction")
+    set(subject transaction_mutants)
   elseif(folder STREQUAL "rdb")
     set(subject torc_export)  # it converts the values that the writer's tests use
   elseif(folder STREQUAL "node")

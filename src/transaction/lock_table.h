@@ -1,0 +1,75 @@
+// The locks and commit records of one shard, and the rules by which steps change them. The table is a hidden
+// hash, so replication, repair and ring changes carry it like any key. An attempt has up to two fields:
+//
+//   lock                   it runs. In a shard other than its primary one, it may have committed
+//   lock and record        it has committed (primary shard only)
+//   abort mark             another node has aborted it, and its executor may not know (primary shard only)
+//
+// The lock in the primary shard is taken first, and outlasts all changes to other shards. So an attempt
+// without that lock has nothing left to apply.
+//
+// Thread rule: that of the hash.
+#pragma once
+
+#include <functional>
+#include <span>
+
+#include "transaction/step.h"
+#include "types/hash/hash_value.h"
+
+namespace torc {
+
+/// Keys are locked by their hashes. A collision only makes a command wait.
+uint64_t lock_hash(std::string_view name);
+
+struct AttemptLock {
+    /// An attempt that needs more keys of one shard locks the whole shard.
+    static constexpr size_t kMaxKeys = 64;
+
+    AttemptId attempt;
+    TransactionAge age = {};
+    ShardId primary = 0;
+    int64_t locked_ms = 0;            // cluster time
+    std::vector<uint64_t> keys = {};  // none: the whole shard
+};
+
+enum class LockVerdict : uint8_t { free, wait, give_way };
+
+class LockTable {
+  public:
+    /// Further attempts are treated as if all keys of the shard were locked.
+    static constexpr size_t kMaxAttempts = 256;
+    /// Returns true for an attempt whose locks no longer count.
+    using IsLapsed = std::function<bool(const AttemptId&)>;
+
+    explicit LockTable(HashValue& fields) : fields_(fields) {}
+
+    std::vector<AttemptLock> locks() const;
+    std::optional<AttemptLock> lock_of(const AttemptId& attempt) const;
+    /// Nothing unless the attempt has committed, and this is its primary shard.
+    std::optional<std::string> record_of(const AttemptId& attempt) const;
+    /// The attempts that have a field but no lock.
+    std::vector<AttemptId> leftovers() const;
+
+    /// For an ordinary command. No keys stand for the whole shard.
+    bool is_locked(std::span<const uint64_t> keys, const IsLapsed& is_lapsed) const;
+    /// Wait-die (Rosenkrantz and others 1978): an attempt that holds locks waits only for younger ones.
+    LockVerdict judge(const ShardStep& step, const IsLapsed& is_lapsed) const;
+
+    /// Changes the table as a step with the verdict `free` demands. The caller applies the changes of an
+    /// `apply` if, and only if, the status is `done`.
+    StepReply run(const ShardStep& step, int64_t now_ms);
+    /// True if the hash must be stored, and the reply must wait until it is replicated.
+    bool has_changed() const { return has_changed_; }
+
+  private:
+    StepStatus lock(const ShardStep& step, int64_t now_ms);
+    StepReply resolve(const AttemptId& attempt);
+    void put(char kind, const AttemptId& attempt, std::string_view value);
+    void erase(char kind, const AttemptId& attempt);
+
+    HashValue& fields_;
+    bool has_changed_ = false;
+};
+
+}  // namespace torc

@@ -1,0 +1,40 @@
+// The protocol's only way to the world, and the two patterns in which it sends steps.
+//
+// Thread rule: one thread, which also runs all callbacks.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "transaction/step.h"
+
+namespace torc {
+
+class StepPort {
+  public:
+    using OnReply = std::function<void(StepReply)>;
+
+    virtual ~StepPort() = default;
+    /// The step runs at most once. `on_reply` is called once, and not from inside this call.
+    virtual void send(const ShardStep& step, OnReply on_reply) = 0;
+    /// Runs the task after a short pause.
+    virtual void after_pause(std::function<void()> task) = 0;
+    /// Monotonic.
+    virtual int64_t now_ms() const = 0;
+};
+
+using SharedStepPort = std::shared_ptr<StepPort>;
+
+/// Sends the step again after each failure, until the deadline. `was_in_doubt` says that a try which failed
+/// may have run.
+using OnDelivered = std::function<void(StepReply last, bool was_in_doubt)>;
+void deliver_step(const SharedStepPort& port, ShardStep step, int64_t deadline_ms, OnDelivered done);
+
+inline constexpr size_t kMaxStepsInFlight = 128;
+
+/// Calls `start` for each step, with at most kMaxStepsInFlight unfinished, and `done` after the last has
+/// finished. `start` must call `finished` later, with false if no further step is to be started.
+using StartStep = std::function<void(ShardStep step, std::function<void(bool goes_on)> finished)>;
+void for_each_step(std::vector<ShardStep> steps, StartStep start, std::function<void()> done);
+
+}  // namespace torc

@@ -1,0 +1,68 @@
+#include "transaction/lock_table.h"
+
+#include <gtest/gtest.h>
+
+namespace torc {
+namespace {
+
+class LockTables : public testing::Test {
+  protected:
+    /// An attempt with a lower number is older. Its primary shard is another.
+    static ShardStep lock(uint64_t number, const std::string& key) {
+        return {.kind = StepKind::lock,
+                .attempt = {1, number},
+                .keys = {{key}},
+                .age = {0, number},
+                .primary = 9};
+    }
+    bool is_locked(std::string_view key) const {
+        return table_.is_locked(std::array{lock_hash(key)}, is_lapsed_);
+    }
+
+    HashValue fields_{""};
+    LockTable table_{fields_};
+    LockTable::IsLapsed is_lapsed_ = [](const AttemptId&) { return false; };
+};
+
+TEST_F(LockTables, OnlyAnOlderAttemptOrOneWithoutLocksWaits) {
+    table_.run(lock(5, "a"), 0);
+    EXPECT_EQ(table_.judge(lock(6, "b"), is_lapsed_), LockVerdict::free);
+    EXPECT_EQ(table_.judge(lock(4, "a"), is_lapsed_), LockVerdict::wait);
+    ShardStep younger = lock(6, "a");
+    EXPECT_EQ(table_.judge(younger, is_lapsed_), LockVerdict::give_way);
+    younger.primary = younger.shard;
+    EXPECT_EQ(table_.judge(younger, is_lapsed_), LockVerdict::wait);
+    EXPECT_EQ(table_.judge(younger, [](const AttemptId&) { return true; }), LockVerdict::free);
+}
+
+TEST_F(LockTables, ManyKeysLockTheWholeShardOnceOthersHaveLeft) {
+    for (size_t i = 0; i < AttemptLock::kMaxKeys; ++i) table_.run(lock(1, std::to_string(i)), 0);
+    EXPECT_TRUE(is_locked("0"));
+    EXPECT_FALSE(is_locked("other"));
+    table_.run(lock(2, "other"), 0);
+    EXPECT_EQ(table_.judge(lock(1, "one more"), is_lapsed_), LockVerdict::wait);
+    table_.run({.kind = StepKind::apply, .attempt = {1, 2}}, 0);
+    table_.run(lock(1, "one more"), 0);
+    EXPECT_TRUE(is_locked("other"));
+}
+
+TEST_F(LockTables, AFullTableTakesNoFurtherAttempt) {
+    for (size_t i = 1; i <= LockTable::kMaxAttempts; ++i) table_.run(lock(i, std::to_string(i)), 0);
+    EXPECT_EQ(table_.judge(lock(0, "free"), is_lapsed_), LockVerdict::wait);
+    EXPECT_EQ(table_.judge(lock(1, "free"), is_lapsed_), LockVerdict::free);
+}
+
+TEST_F(LockTables, AnAbortedAttemptGetsNoFurtherLock) {
+    ShardStep step = lock(1, "a");
+    table_.run(step, 0);
+    EXPECT_EQ(table_.run({.kind = StepKind::resolve, .attempt = step.attempt}, 0).status,
+              StepStatus::aborted);
+    step.extends = true;
+    EXPECT_EQ(table_.run(step, 0).status, StepStatus::aborted);
+    table_.run({.kind = StepKind::forget, .attempt = step.attempt}, 0);
+    EXPECT_EQ(table_.run(step, 0).status, StepStatus::absent);
+    EXPECT_TRUE(fields_.empty());
+}
+
+}  // namespace
+}  // namespace torc
