@@ -18,7 +18,7 @@ if(NOT TORC_TEST_BUILD STREQUAL "release")
   set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
       RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
       TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5
-      VerifyingClients.* LeasesOnALargeRing.*)
+      VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.*)
 endif()
 if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
@@ -42,7 +42,7 @@ set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.Cos
 set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAlgebra*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
-    SentinelOnARing.*
+    SentinelOnARing.* */CrossShard.ALevel* */CrossShard.AFrozen* */CrossShard.*ACoordinatorDies*
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     OtherModes/LargeFrames.* Common/LongTransfers.*
@@ -136,6 +136,8 @@ if(TARGET vopr)
   torc_test(SERIAL FULL NAME vopr.seeds_long LABELS sim TIMEOUT 3600 COMMAND vopr --commit-seeds 500 --jobs ${cores})
   torc_test(SERIAL FULL NAME vopr.leases_long LABELS sim TIMEOUT 3600 COMMAND vopr --leases --commit-seeds 300 --jobs ${cores})
   torc_test(SERIAL FULL NAME vopr.linearizable_long LABELS sim TIMEOUT 3600 COMMAND vopr --linearizable --commit-seeds 2000 --jobs ${cores})
+  torc_test(SERIAL FULL NAME vopr.linearizable_transactions LABELS sim TIMEOUT 3600
+    COMMAND vopr --linearizable --transactions --commit-seeds 200 --jobs ${cores})
   torc_test(FULL NAME vopr.mutants LABELS sim TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/mutants)
 endif()
 # Files that came after the first release. It takes all processors.

@@ -90,6 +90,9 @@ enum CommandFlag : uint64_t {
     // Commands between nodes, when the local copy of their key is corrupt.
     kNeedsOwnCopy = 1ull << 57,  // fails although it writes: its result stands for the local copy, too
     kHeals = 1ull << 58,         // brings the other replicas' copy, so the shard stays in sync
+    // The steps of cross-shard transactions (keyspace/cells/step_commands.h).
+    kTransactionStep = 1ull << 59,   // an internal command that is routed, and counts no fallback replicas
+    kReadsQuorumFirst = 1ull << 60,  // even on a coordinator that trusts its copy
     // MIGRATE (node/local/dispatch/migration.h).
     kMigrates = 1ull << 62,     // the dispatcher hands it to a thread that may wait for another server
     kPassesHolds = 1ull << 63,  // a step of a migration: it doesn't wait for the keys that migrations hold
@@ -242,7 +245,16 @@ struct CommandSpec {
     KeyPatternFn key_pattern = nullptr;
     PrefetchFn prefetch = nullptr;
     PrepareExecFn prepare_exec = nullptr;
+    /// Repeats the command's changes as commands on one key each, for a cross-shard transaction. Without it, a
+    /// command with one key is repeated as it is, and any other sends the keys that it has changed whole.
+    ReplicateFn restate = nullptr;
 };
+
+/// Completes the row of a write that depends on chance or on the layout of pages, or that takes or moves elements.
+constexpr CommandSpec restated(CommandSpec row, ReplicateFn restate) {
+    row.restate = restate;
+    return row;
+}
 
 /// Completes the row of a command that writes. A test fails for a row with kWrite that lacks it.
 constexpr CommandSpec on_write(CommandSpec row, EventRule events, ReplicateFn replicate) {

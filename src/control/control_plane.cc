@@ -233,6 +233,7 @@ void ControlPlane::on_tick() {
     const int64_t ms = state_.now_ms();
     state_.links.keep(state_.membership);
     cluster_.scans_within_slots.store(state_.links.all_speak(kBusVersionScanPositions, state_.ring(), cluster_.self));
+    cluster_.members_have_transactions.store(state_.links.all_speak(kBusVersionTransactions, state_.ring(), cluster_.self));
     tend_databases();
     report_disk();
     joiner_.on_tick();

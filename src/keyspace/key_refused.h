@@ -9,6 +9,8 @@ namespace torc {
 
 inline constexpr std::string_view kKeyOfOtherLevel =
     "ERR A script or transaction can't use both linearizable and leaderless keys";
+inline constexpr std::string_view kMixedLevels =
+    "ERR Keys in request are of different levels: some are linearizable, and some are not";
 inline constexpr std::string_view kKeyIsSwitching =
     "TRYAGAIN The key is being switched to another consistency level";
 inline constexpr std::string_view kKeyOfOtherGroup =

@@ -85,6 +85,7 @@ void KeyWalk::visit_listed(const NamedKey& key, const Visit& visit) const {
         if (key.state != WalkedKey::State::damaged) return;
     }
     if (key.expire_at_ms != kNoExpiry && key.expire_at_ms <= run_.now_ms) return;
+    if (run_.cells != nullptr && is_lock_table(key.name)) return;
     const DatabaseKey name = run_.cells != nullptr ? split_cell_name(key.name) : DatabaseKey{db_, key.name};
     if (name.db == db_) visit(name.key, key.type);
 }

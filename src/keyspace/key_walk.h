@@ -36,6 +36,8 @@ class KeyWalk {
     /// Returns false, and leaves the walk unfinished, if another thread has the shard's lock.
     bool lock(ShardId shard);
     void check_read(const Result<void>& read) const;
+    /// Visits the key if clients see it in the selected database.
+    void visit_listed(const NamedKey& key, const Visit& visit) const;
     /// These are called for corrupt keys, blocks and records. They throw KeyRefused if the walk must not go
     /// on.
     virtual void check_damage(const NamedKey& /*key*/) const {}
@@ -63,7 +65,6 @@ class KeyWalk {
     const StepsAhead::Step* step_ahead(StepsAhead::Unit unit, uint64_t cursor);
     void list(const Visit& visit);
     void visit_key(const WalkedKey& key, const Visit& visit);
-    void visit_listed(const NamedKey& key, const Visit& visit) const;
     void visit_names(const NameList& names, const Visit& visit) const;
 };
 

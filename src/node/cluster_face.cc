@@ -7,6 +7,7 @@
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
 #include "control/primary_choice.h"
+#include "keyspace/cluster_state/transaction_state.h"
 #include "node/coordinator.h"
 #include "node/leaderless/repair/shard_sync.h"
 #include "node/linearizable/groups/group_figures.h"
@@ -73,6 +74,15 @@ ClusterFigures ClusterFace::figures() const {
     figures.noreplicas = read(counters.no_replicas);
     figures.indoubt = read(counters.in_doubt);
     figures.writes_finished = read(counters.writes_finished);
+    figures.members_have_transactions = node_.cluster->members_have_transactions.load();
+    const TransactionCounters& transactions = node_.cluster->transactions->counters;
+    figures.transactions = {{"transactions_running", read(transactions.running)},
+                            {"transactions_completed", read(transactions.committed)},
+                            {"transactions_failed", read(transactions.failed)},
+                            {"transaction_retries", read(transactions.retries)},
+                            {"transaction_lock_waits", read(transactions.lock_waits)},
+                            {"transaction_recoveries", read(transactions.recovered)},
+                            {"transaction_lock_tables", node_.cluster->lock_tables.load()}};
     figures.hints_delivered = read(counters.hints_delivered);
     figures.hints_dropped = read(counters.hints_refused);
     figures.hints_kept = read(counters.hints_kept);

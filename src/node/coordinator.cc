@@ -12,6 +12,7 @@
 #include "node/linearizable/origin/linearizable_layer.h"
 #include "node/linearizable/state_transfer/state_transfers.h"
 #include "node/peers/ring_adoption.h"
+#include "node/transactions/transaction_layer.h"
 
 namespace torc {
 
@@ -37,9 +38,11 @@ Coordinator::Coordinator(WorkerCore& worker)
                worker.node.renamed}),
       linearizable_(std::make_unique<LinearizableLayer>(LinearizableLayer::Parts{
           worker, peers_, groups_, rules_, packer_, forwarder_, router_, make_executor_})),
+      transactions_(std::make_unique<TransactionLayer>(worker, peers_, rules_, forwarder_, router_)),
       server_(peers_, sync_, make_executor_, worker.node.renamed) {
     cells_.page_later = [this](std::string_view key) { page_whole_in_background(peers_, key); };
     cells_.size_limits = &peers_.links.size_limits();
+    cells_.step_host = &transactions_->step_host();
     worker.run.cells = &cells_;
     worker.run.pages.snapshots = peers_.cluster.snapshots.get();
     worker.run.pages.is_on_cluster = true;
@@ -50,6 +53,7 @@ Coordinator::Coordinator(WorkerCore& worker)
 Coordinator::~Coordinator() = default;
 
 void Coordinator::stop() {
+    transactions_->stop();
     linearizable_->stop();
     groups_.stop();
     peers_.handover.stop();
@@ -135,6 +139,7 @@ void Coordinator::on_timer() {
     peers_.paused.poll(true);
     if (GroupDriver* const driver = groups_.driver()) driver->on_timer();
     linearizable_->on_timer();
+    transactions_->on_timer();
     peers_.sources.on_timer();
     peers_.scripts.on_timer();
     cells_.may_page_strings = peers_.links.all_members_speak(ReadMessage::kMissingSince);
@@ -164,12 +169,17 @@ void Coordinator::ran(ClientCore& client, const Prepared& command, Args args, si
     if (is_held) SubscriberSync::queue_held_reply(client, mark);
 }
 
+bool Coordinator::has_transactions() const {
+    return transactions_->is_available();
+}
+
 void Coordinator::end_watch(ClientCore& client) {
     forwarder_.end_watch(client);
     if (client.cluster.linearizable != nullptr) linearizable_->end_watch(client);
 }
 
 void Coordinator::forget(ClientCore& client) {
+    client.cluster.command.transaction = nullptr;
     forwarder_.forget(client);
     if (client.cluster.linearizable != nullptr) linearizable_->forget(client);
 }

@@ -4,6 +4,7 @@
 //   a client's command --> Router --+--> runs here --> Replicator --> the other replicas
 //                                   +--> Forwarder --> the coordinating node
 //                                   +--> LinearizableLayer --> the leader of the keys' group
+//                                   +--> TransactionLayer --> the coordinators of several shards
 //   a peer's request   --> ReplicaServer
 //   a peer's answer    --> PendingOps
 //   the timer          --> ShardSync (repair, handoff, expiry, tombstones)
@@ -34,6 +35,7 @@
 namespace torc {
 
 class LinearizableLayer;
+class TransactionLayer;
 
 class Coordinator final : public ClusterHooks, public BusUser {
   public:
@@ -94,6 +96,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     }
 
     bool may_switch() const override { return router_.coordinator_switch().may_switch(); }
+    bool has_transactions() const override;
     std::string_view several_slots_remedy() const override { return router_.coordinator_switch().remedy(); }
     std::string_view refusal_of_walk(const ClientCore& client, const CommandSpec& spec, Args args) override {
         return refusal_of_own_walk(peers_, client, spec, args);
@@ -158,6 +161,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     Forwarder forwarder_;
     Router router_;
     const std::unique_ptr<LinearizableLayer> linearizable_;
+    const std::unique_ptr<TransactionLayer> transactions_;
     ReplicaServer server_;
     std::vector<ArrivedMessage> arrived_;  // scratch: the next messages of the frame
     bool has_new_acks_ = false;            // a client may WAIT for them

@@ -101,6 +101,7 @@ void LuaMachine::push_words(std::span<const std::string_view> words) {
 std::optional<LuaMachine::Failure> LuaMachine::call(int arguments, int results, ScriptHost& host) {
     state_.host = &host;
     state_.protocol = 2;
+    if (const auto seed = host.random_seed()) std::memcpy(state_.random, &*seed, sizeof state_.random);
     const HostPolling polling(lua_, host);
     const int function = lua_gettop(lua_) - arguments;
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, error_handler_);

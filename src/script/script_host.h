@@ -20,6 +20,8 @@ class ScriptHost {
     virtual const char* look_around() = 0;
     /// redis.log; 0 (debug) to 3 (warning).
     virtual void log(int level, std::string_view text) = 0;
+    /// Seeds math.random, for a script that must draw the same numbers when it runs again.
+    virtual std::optional<uint64_t> random_seed() { return std::nullopt; }
 };
 
 }  // namespace torc

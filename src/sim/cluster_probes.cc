@@ -159,6 +159,17 @@ std::string unserved_shards(SimCluster& cluster, const std::string& prefix) {
     return {};
 }
 
+std::string remaining_locks(SimCluster& cluster) {
+    for (unsigned i = 0; i < cluster.size(); ++i) {
+        SimMachine& machine = cluster.machine(i);
+        if (machine.serves() && !machine.gone && !machine.has_flipped_bit &&
+            machine.process->cluster().has_lock_tables())
+            return fmt::format("machine {} has {} lock tables", i,
+                               machine.process->cluster().lock_tables.load());
+    }
+    return "";
+}
+
 void press_memory(SimCluster& cluster) {
     for (unsigned i = 0; i < cluster.size(); ++i) {
         if (!cluster.machine(i).serves()) continue;

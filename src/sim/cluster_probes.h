@@ -26,6 +26,9 @@ std::string unequal_values(SimCluster& cluster, const std::vector<const verify::
 /// "". Simulated time passes.
 std::string unserved_shards(SimCluster& cluster, const std::string& prefix);
 
+/// Names a machine that has a lock table, or returns "".
+std::string remaining_locks(SimCluster& cluster);
+
 /// Lowers each machine's maxmemory, so that a quarter of the values in its memory has to go.
 void press_memory(SimCluster& cluster);
 /// Removes that limit.

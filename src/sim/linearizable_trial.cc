@@ -44,6 +44,13 @@ struct Setup {
         regroups = rng.one_in(2) && is_sharded && has_nemesis;
         has_finale = rng.one_in(6) && options.finale && options.faults && has_nemesis;
         has_leases = options.seed % 4 == 0 && has_nemesis;
+        has_transactions = options.transactions;
+        if (!has_transactions) return;
+        // Four nodes may shrink to three, which then switch to one coordinator.
+        machines = std::max(machines, 4U);
+        replicas = 3;
+        datacenters = 1;
+        is_sharded = regroups = false;
     }
 
     SimCluster::Options cluster_options(const TrialOptions& options, CheckedLevel level) const {
@@ -54,8 +61,11 @@ struct Setup {
                                    .evicts = has_little_memory,
                                    .threads = threads,
                                    .waits_for_groups = true};
-        result.directives = {"--cluster-coordinators", is_sharded ? "all" : "one", "--replication-factor",
-                             std::to_string(replicas)};
+        result.directives = {"--cluster-coordinators",
+                             has_transactions ? "auto"
+                             : is_sharded     ? "all"
+                                              : "one",
+                             "--replication-factor", std::to_string(replicas)};
         if (has_leases)
             result.directives.insert(result.directives.end(), {"--linearizable-read-leases", "yes"});
         if (level == CheckedLevel::strict)
@@ -68,14 +78,17 @@ struct Setup {
     std::string describe() const {
         return fmt::format(
             "{} machines, {} replicas, {}, appendfsync {}, {} threads, {}{}{}{}", machines, replicas,
-            is_sharded ? "sharded" : "one coordinator", always_sync ? "always" : "everysec", threads,
-            kFaultMixNames[static_cast<size_t>(mix)], datacenters == 1 ? "" : ", two datacenters",
-            has_little_memory ? ", little memory" : "", has_leases ? ", leases" : "");
+            has_transactions ? "transactions"
+            : is_sharded     ? "sharded"
+                             : "one coordinator",
+            always_sync ? "always" : "everysec", threads, kFaultMixNames[static_cast<size_t>(mix)],
+            datacenters == 1 ? "" : ", two datacenters", has_little_memory ? ", little memory" : "",
+            has_leases ? ", leases" : "");
     }
 
     unsigned machines = 3, replicas = 3, datacenters = 1, threads = 1;
     int64_t pace = 1;
-    bool has_leases = false;
+    bool has_leases = false, has_transactions = false;
     FaultMix mix = FaultMix::overlapping;
     bool is_sharded = false, always_sync = false;
     bool has_little_memory = false, has_finale = false;
@@ -201,9 +214,25 @@ class LinearizableTrial {
         if (phase == 2) release_memory(cluster_);
     }
 
+    /// The ring was founded with one coordinator, and has taken spares. It grows under the clients' load.
+    void shard_ring() {
+        SimConnection admin(cluster_, 0, 1, [](const std::string& /*reply*/) {});
+        admin.send("TORC.RING COORDINATORS AUTO\r\n");
+        wait_for("the ring is not sharded", [this] {
+            for (unsigned i = 0; i < cluster_.size(); ++i)
+                availability_.excuse(i, cluster_.events.now_us() + kFaultTickUs);
+            return cluster_.machine(0).process->cluster().topology()->ring->state().has_spares()
+                       ? "it has spares"
+                       : unrest();
+        });
+        if (tally_.refused != 0) wrong_.emplace_back("commands were refused while the ring grew");
+        cluster_.say("the ring is sharded");
+    }
+
     void work() {
         clients_.start(kClients);
         for (int i = 0; i < 3; ++i) tick();
+        if (setup_.has_transactions) shard_ring();
         const bool has_nemesis = has_faults(FaultMix::overlapping);
         for (int64_t us = 0; us < options_.seconds * kSecond; us += kFaultTickUs)
             tick([&] {
@@ -232,6 +261,7 @@ class LinearizableTrial {
     }
 
     void check_replicas() {
+        wait_for("keys are still locked", [this] { return remaining_locks(cluster_); });
         if (const std::string why = unserved_shards(cluster_, kPrefix); !why.empty())
             wrong_.push_back("the cluster doesn't serve after it has recovered: " + why);
         // A damaged record is repaired when it is read, and simulated nodes have no scrubber that would read

@@ -27,6 +27,7 @@ struct TrialOptions {
     bool early_reaping = false;  // whatever the seed
     bool stalls = false;         // Nemesis::Options::stalls
     bool sharded = false;        // whatever the seed; only for sim/linearizable_trial.h
+    bool transactions = false;   // likewise: more nodes than copies, and keys without hash tags
     bool finale = true;  // see Nemesis::step_finale(); never with `plain`
 };
 

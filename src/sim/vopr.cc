@@ -6,6 +6,7 @@
 //                                               --for: begins none after so many seconds
 //   vopr --commit-seeds N ...                   as --seeds, with N seeds that the build's commit chooses
 //   ... --linearizable | --strict [--sharded]   checks histories for linearizability, at that level
+//   ... --linearizable --transactions           the same with cross-shard transactions
 //   ... --mutant NAME                           in builds with TORC_MUTANTS: with a planted fault
 //
 // Exit code 0: every seed was good. A seed that wasn't is printed with the line that replays it.
@@ -99,6 +100,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     line.flag("--strict", [&] { arguments.level = CheckedLevel::strict; });
     line.flag("--leases", arguments.attacks_leases);
     line.flag("--sharded", arguments.trial.sharded);
+    line.flag("--transactions", arguments.trial.transactions);
     line.flag("--first", arguments.stop_at_first);
     line.flag("--log", arguments.log);
     line.option("--jobs", number_into(arguments.jobs));
@@ -132,6 +134,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     if (seconds != UINT_MAX) arguments.trial.seconds = seconds;
     if (arguments.level && (arguments.trial.plain || arguments.trial.early_reaping)) return false;
     if (arguments.level ? arguments.attacks_leases : arguments.trial.sharded) return false;
+    if (arguments.trial.transactions && arguments.level != CheckedLevel::linearizable) return false;
     return arguments.jobs >= 1 && arguments.first <= arguments.last;
 }
 
@@ -148,7 +151,7 @@ void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<
                         : !arguments.level                         ? ""
                         : arguments.level == CheckedLevel::strict ? " --strict"
                                                                    : " --linearizable",
-                        options.sharded ? " --sharded" : "",
+                        options.transactions ? " --transactions" : options.sharded ? " --sharded" : "",
                         options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
                         options.finale ? "" : " --no-finale", options.early_reaping ? " --early-reaping" : "",
                         options.stalls ? " --stalls" : "",
@@ -243,7 +246,8 @@ int run(int argc, char** argv) {
         fmt::print(stderr,
                    "usage: vopr --seed N | --seeds A..B | --commit-seeds N [--jobs J] [--seconds S] [--for S]\n"
                    "            [--verbose] [--log] [--no-faults] [--no-finale]\n"
-                   "            [--plain] [--early-reaping] [--stalls], or --linearizable | --strict [--sharded], or --leases\n");
+                   "            [--plain] [--early-reaping] [--stalls], or --linearizable | --strict [--sharded], or --leases,\n"
+                   "            or --linearizable --transactions\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);

@@ -175,6 +175,7 @@ class CommandRunner {
         alignas(std::max_align_t) static char nothing[1];
         NodeView& view = node != nullptr ? *node : *reinterpret_cast<NodeView*>(nothing);
         Call call{spec, words, keys(client.db), client, view, reply, world.now_ms, max_string_bytes, max_string_bytes};
+        if (node != nullptr) call.max_entry_bytes = view.config().live.max_entry_bytes.load();
         spec.run(call);
         return std::string(out.view());
     }

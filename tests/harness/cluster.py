@@ -112,6 +112,21 @@ class Cluster:
             node.start().wait_ready()
             self.wait_settled()
 
+    def drain(self, node):
+        """Takes the node out of the ring, and stops it."""
+        node.call("TORC.DRAIN")
+        wait_for(f"{node.name} has left the ring", lambda: len(node.ring()["members"]) < len(self.nodes), 180)
+        self.remove(node)
+        node.terminate()
+        self.wait_settled(seconds=180)
+
+    def change_members(self, others):
+        """Restarts these nodes in turn, adds a node, and drains the first of them."""
+        self.restart(others)
+        self.add()
+        self.wait_settled(seconds=180)
+        self.drain(others[0])
+
     def misjudged(self):
         """What nodes said of others that were there all the time, and of their own pauses: then the machine was too
         busy for them, and for a moment two may have decided for one key."""
@@ -149,6 +164,22 @@ def default_cluster(binary, root, *options):
     cluster.form(3)
     own = next(node for node in cluster.nodes if node is not cluster.primary_of(0))
     return cluster, own, [node for node in cluster.nodes if node is not own]
+
+
+def sharded_cluster(binary, root, *options, nodes=5, linearizable=False):
+    """More nodes than copies, so that commands on several slots run as transactions."""
+    cluster = Cluster(binary, root)
+    cluster.options = ["--cluster-enabled", "yes", *options]
+    cluster.form(nodes, seconds=180)
+    if linearizable:
+        wait_for("all keys are linearizable", lambda: _is_ok(cluster.nodes[0], "TORC.RING", "LINEARIZABLE", "ADD", ""))
+        cluster.wait_settled(seconds=180)
+    return cluster
+
+
+def _is_ok(node, *command):
+    with node.client(60) as client:
+        return client.ask(*command) == b"OK"
 
 
 @contextlib.contextmanager

@@ -79,6 +79,9 @@ torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND ${py
 # ---- cluster: commands and membership of a cluster
 torc_test(NAME process.bus_admission LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/bus_admission_test.py ${server})
 torc_test(NAME process.several_slots LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/several_slots_test.py ${server})
+set(cross_shard_test ${python} ${here}/cluster/cross_shard_test.py ${server})
+torc_test(NAME process.cross_shard LABELS process TIMEOUT 300 ALSO asan tsan COMMAND ${cross_shard_test} Leaderless)
+torc_test(FULL NAME process.cross_shard_linearizable LABELS process TIMEOUT 400 COMMAND ${cross_shard_test} Linearizable)
 torc_test(NAME process.auto_switch LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/auto_switch_test.py ${server})
 torc_test(NAME process.founding LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/founding_test.py ${server})
 set(databases_test ${python} ${here}/cluster/cluster_databases_test.py ${server} ${tool})

@@ -62,6 +62,8 @@ class ClusterWalks : public SimClusterFixture {
 
 TEST_F(ClusterWalks, AShardedRingRefusesWhatNoCopyCanAnswer) {
     form(5);
+    ASSERT_EQ(call(0, "TORC.RING COORDINATORS ALL"), "+OK\r\n");
+    cluster_.run_for(2 * kS);
     add_sorted_names("");
     const std::string sorted = add_sorted_names("{t}");
     for (const char* const command :

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/wire/cell_name.h"
+
 namespace torc {
 
 /// Keys as clients name them, in any database.
@@ -20,7 +22,8 @@ struct LinearizableKeys {
     bool covers_all() const { return !prefixes.empty() && prefixes.front().empty(); }
     bool covers(std::string_view key) const {
         return std::ranges::any_of(prefixes,
-                                   [key](const std::string& each) { return key.starts_with(each); });
+                                   [key](const std::string& each) { return key.starts_with(each); }) ||
+               (!empty() && is_linearizable_lock_table(key));
     }
     /// True if some key with that prefix is covered.
     bool overlaps(std::string_view prefix) const {

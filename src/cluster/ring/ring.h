@@ -88,11 +88,16 @@ std::string_view move_kind_name(RingMove::Kind kind);
 
 /// Which nodes coordinate. The values are those of the ring's encoding.
 enum class Coordinators : uint8_t {
-    automatic = 0,  // as `all`, until a command needs several slots: then `one`
+    /// As `all`, until a command needs several slots. The ring then switches to `one` if it can, and otherwise
+    /// runs the command as a transaction.
+    automatic = 0,
     /// If every owner holds every shard, all shards name their owners in one order. The first owner then
     /// coordinates all keys, so a command may name any of them.
     one = 1,
     all = 2,  // each node coordinates its share
+    /// `automatic`, on a ring that has been sharded after it had one coordinator. It still looks like one server
+    /// to subscribers, and counts no fallback replicas.
+    grown = 3,
 };
 
 /// The first of the two steps that change which keys are linearizable, or how they are grouped.
@@ -113,7 +118,7 @@ struct DatabaseSwap {
 /// For operators of a ring with spares.
 inline constexpr std::string_view kHowToShard =
     "Spares hold no keys and forward all commands, because one node coordinates all slots. TORC.RING "
-    "COORDINATORS ALL shards the keys over all nodes instead; commands over several slots then get CROSSSLOT";
+    "COORDINATORS AUTO shards the keys over all nodes instead; commands over several slots then cost more";
 
 /// The agreed state. Epoch 0 with cluster_id 0: this node belongs to no ring yet.
 struct RingState {
@@ -147,6 +152,9 @@ struct RingState {
     bool takes_spares(std::string_view datacenter) const;
     /// True if the first command that needs several slots may switch this ring to one coordinator.
     bool may_switch() const;
+    /// True if commands on several slots run as transactions, because the ring is sharded or about to be.
+    bool has_transactions() const;
+    bool has_spares() const;
     /// True if all shards would have the same owners in one order under that setting, also after the move.
     bool allows_one_group(Coordinators setting) const;
     /// True if there are linearizable keys, and that setting would group them differently.
@@ -217,6 +225,9 @@ class RingTable {
     bool decides_as_one() const { return decides_as_one_; }
     /// RingState::may_switch(), computed once.
     bool may_switch() const { return may_switch_; }
+    bool has_transactions() const { return has_transactions_; }
+    /// True if every node publishes the events of all keys, and counts all subscribers.
+    bool acts_as_one_server() const { return decides_as_one_ || state_.coordinators == Coordinators::grown; }
     /// False if all keys are leaderless, and no switch is under way.
     bool has_levels() const { return !state_.linearizable.empty() || state_.level_switch.has_value(); }
     /// `key` as clients name it, without its database.
@@ -251,7 +262,7 @@ class RingTable {
     bool have_one_order(const Lists& lists) const;
 
     RingState state_;
-    bool decides_as_one_ = false, may_switch_ = false;
+    bool decides_as_one_ = false, may_switch_ = false, has_transactions_ = false;
     bool is_regrouping_ = false;  // by the ring's level switch
     std::vector<NodeId> nodes_;
     std::vector<Share> shares_;  // by id, as the members are

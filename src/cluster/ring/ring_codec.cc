@@ -2,7 +2,7 @@
 //
 //   u8 format, u64 cluster_id, u64 epoch, u8 replication_factor
 //   format 2, for a ring that lets one node coordinate all shards; what comes is the same
-//   format 3, for spares or Coordinators::all, has a u8 Coordinators right after the format
+//   format 3, for spares, Coordinators::all or grown, has a u8 Coordinators right after the format
 //   format 4, for a ring that has used linearizable keys, is format 3 with the last two lines
 //   format 5, for a ring that has swapped databases, is format 4 followed by DatabaseNumbers, the next swap and
 //   the last one. A swap is u8 0 for none, or u8 1, u8 first, u8 second, u64 node, u64 epoch
@@ -152,7 +152,7 @@ bool take_levels(WireReader& in, RingState& ring) {
     if ((flags & kHasSwitch) != 0) {
         LevelSwitch& next = ring.level_switch.emplace();
         next.coordinators = static_cast<Coordinators>(in.u8());
-        if (next.coordinators > Coordinators::all || !take_prefixes(in, next.keys)) return false;
+        if (next.coordinators > Coordinators::grown || !take_prefixes(in, next.keys)) return false;
     }
     return flags == level_flags(ring);
 }
@@ -164,15 +164,11 @@ bool levels_fit(const RingState& ring) {
     return ring.groups_since != 0 && (!ring.has_one_group || ring.allows_one_group(ring.coordinators));
 }
 
-bool has_spares(const RingState& ring) {
-    return std::ranges::any_of(ring.members, [&](const RingMember& member) { return ring.is_spare(member.id); });
-}
-
 /// The oldest format that can hold the ring, so that older releases can read it.
 uint8_t format_of(const RingState& ring) {
     if (ring.has_used_swaps()) return kFormatSwaps;
     if (ring.has_used_levels() || !ring.linearizable.empty()) return kFormatLevels;
-    if (ring.coordinators == Coordinators::all || has_spares(ring)) return kFormatExtended;
+    if (ring.coordinators >= Coordinators::all || ring.has_spares()) return kFormatExtended;
     return ring.coordinators == Coordinators::one ? kFormatOneCoordinator : kRingFormat;
 }
 
@@ -225,7 +221,7 @@ bool take_ring(WireReader& in, RingState& ring) {
     if (format < kRingFormat || format > kFormatSwaps) return false;
     if (format == kFormatOneCoordinator) ring.coordinators = Coordinators::one;
     if (format >= kFormatExtended) ring.coordinators = static_cast<Coordinators>(in.u8());
-    if (ring.coordinators > Coordinators::all) return false;
+    if (ring.coordinators > Coordinators::grown) return false;
     ring.cluster_id = in.u64();
     ring.epoch = in.u64();
     ring.replication_factor = in.u8();

@@ -50,7 +50,18 @@ bool RingState::takes_spares(std::string_view datacenter) const {
 }
 
 bool RingState::may_switch() const {
-    return coordinators == Coordinators::automatic && allows_one_group(Coordinators::one);
+    const bool is_automatic =
+        coordinators == Coordinators::automatic || (coordinators == Coordinators::grown && !has_spares());
+    return is_automatic && allows_one_group(Coordinators::one);
+}
+
+bool RingState::has_transactions() const {
+    return coordinators != Coordinators::all && !members.empty() && !allows_one_group(coordinators) &&
+           !may_switch();
+}
+
+bool RingState::has_spares() const {
+    return std::ranges::any_of(members, [this](const RingMember& each) { return is_spare(each.id); });
 }
 
 bool RingState::allows_one_group(Coordinators setting) const {

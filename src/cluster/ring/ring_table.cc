@@ -26,6 +26,7 @@ RingTable::RingTable(RingState state) : state_(std::move(state)), owners_{}, nex
     if (state_.move) place(state_.move->tokens, state_.next_factor(), next_owners_, nullptr);
     decides_as_one_ = have_one_order(owners_) && have_one_order(next_owners_);
     may_switch_ = state_.may_switch();
+    has_transactions_ = state_.has_transactions();
     is_regrouping_ = state_.level_switch && state_.regroups_with(state_.level_switch->coordinators);
     for (const RingMember& member : state_.members) shares_.push_back({member.id, {}, {}});
     const auto share_of = [this](NodeId id) { return std::ranges::lower_bound(shares_, id, {}, &Share::id); };
@@ -53,6 +54,7 @@ void RingTable::place(const std::vector<Token>& tokens, uint32_t replication_fac
         const auto first = static_cast<uint32_t>(nodes_.size());
         owners[shard] = {first, placement.append(shard, walks != nullptr, nodes_)};
         if (walks != nullptr) (*walks)[shard] = {first, static_cast<uint32_t>(nodes_.size()) - first};
+        if (walks != nullptr && state_.coordinators == Coordinators::grown) (*walks)[shard] = owners[shard];
         // Where all hold everything, any order will do.
         if (shard == 0) like_the_first = wants_one && owners[0].count == holders_of(tokens);
     }

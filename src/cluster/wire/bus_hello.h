@@ -33,6 +33,8 @@ inline constexpr uint16_t kBusVersionOneCoordinator = 7;
 inline constexpr uint16_t kBusVersionSpares = 9;
 /// Older nodes can't read a ring whose replication factor is changing.
 inline constexpr uint16_t kBusVersionFactorMoves = 10;
+/// Older nodes know neither lock tables nor Coordinators::grown.
+inline constexpr uint16_t kBusVersionTransactions = 10;
 /// Payload bytes of any message before the link stands, except `proofs`.
 inline constexpr size_t kMaxBusHello = 256;
 inline constexpr size_t kMostBusPasswords = 32;

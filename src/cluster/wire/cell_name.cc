@@ -20,11 +20,23 @@ std::array<SlotTag, kSlots> make_slot_tags() {
     return tags;
 }
 
+const SlotTag& tag_of_slot(SlotId slot) {
+    static const std::array<SlotTag, kSlots> tags = make_slot_tags();
+    return tags[slot];
+}
+
 }  // namespace
 
+std::string lock_table_name(ShardId shard, bool is_linearizable, std::string_view datacenter) {
+    const SlotTag& tag = tag_of_slot(static_cast<SlotId>(shard * kSlotsPerShard));
+    std::string name(kCellNameMarker);
+    name.append({is_linearizable ? 'L' : 'D', '{', tag[0], tag[1], '}'});
+    if (!is_linearizable) name.append(datacenter);
+    return name;
+}
+
 void CellName::add_header(DbId db) {
-    static const std::array<SlotTag, kSlots> tags = make_slot_tags();
-    const SlotTag& tag = tags[key_slot(name_)];
+    const SlotTag& tag = tag_of_slot(key_slot(name_));
     with_header_.reserve(kCellNameHeaderBytes + name_.size());
     with_header_.append(kCellNameMarker);
     with_header_.append({'{', tag[0], tag[1], '}', static_cast<char>(db)});

@@ -30,6 +30,17 @@ inline bool has_cell_name_header(std::string_view name) {
            name.starts_with(kCellNameMarker);
 }
 
+/// A lock table (transaction/lock_table.h) has a letter between the marker and the tag, so no key has its
+/// name.
+inline bool is_lock_table(std::string_view name) {
+    return has_cell_name_header(name) && name[kCellNameMarker.size()] != '{';
+}
+inline bool is_linearizable_lock_table(std::string_view name) {
+    return has_cell_name_header(name) && name[kCellNameMarker.size()] == 'L';
+}
+/// A shard has one table for its linearizable keys, and one in each datacenter for the others.
+std::string lock_table_name(ShardId shard, bool is_linearizable, std::string_view datacenter);
+
 inline bool is_own_cell_name(DbId db, std::string_view key) {
     return db == 0 && !has_cell_name_header(key);
 }
@@ -42,7 +53,7 @@ struct DatabaseKey {
 
 /// The result points into `name`.
 inline DatabaseKey split_cell_name(std::string_view name) {
-    if (!has_cell_name_header(name)) return {0, name};
+    if (!has_cell_name_header(name) || is_lock_table(name)) return {0, name};
     return {static_cast<DbId>(name[kCellNameHeaderBytes - 1]), name.substr(kCellNameHeaderBytes)};
 }
 

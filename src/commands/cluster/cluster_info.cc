@@ -133,6 +133,7 @@ void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& 
     out.field("noreplicas_replies", figures.noreplicas);
     out.field("indoubt_replies", figures.indoubt);
     out.field("finished_writes", figures.writes_finished);
+    for (const auto& [name, value] : figures.transactions) out.field(name, value);
     for (const auto& [reason, clients] : figures.paused_clients) out.field("paused_for_" + std::string(reason), clients);
     write_levels("reads", figures.reads, out);
     write_levels("writes", figures.writes, out);

@@ -73,7 +73,7 @@ void reply_coordinators(ReplyWriter& reply, const ClusterPicture& picture) {
 
 /// The fields that follow `move`, so that the earlier ones keep their places.
 void reply_setting_and_spares(ReplyWriter& reply, const ClusterPicture& picture) {
-    constexpr std::string_view kSettings[] = {"auto", "one", "all"};
+    constexpr std::string_view kSettings[] = {"auto", "one", "all", "auto"};
     reply_field(reply, "coordinators-setting", kSettings[static_cast<size_t>(picture.coordinators)]);
     const auto spares = static_cast<size_t>(std::ranges::count_if(picture.nodes, &ClusterNode::spare));
     reply.bulk("spares");
@@ -96,7 +96,7 @@ void ring(Call& call, ClusterView& view) {
     const ClusterPicture picture = view.picture();
     const auto shares = shares_of(picture);
     ReplyWriter& reply = call.reply;
-    reply.map(12);
+    reply.map(13);
     reply_field(reply, "cluster-id", fmt::format("{:016x}", picture.cluster_id));
     reply_field(reply, "epoch", picture.epoch);
     reply_field(reply, "replication-factor", picture.replication_factor);
@@ -117,6 +117,7 @@ void ring(Call& call, ClusterView& view) {
         reply.null();
     reply_setting_and_spares(reply, picture);
     reply_levels(reply, view.ring());
+    reply_field(reply, "transactions", view.ring().has_transactions() ? "yes" : "no");
 }
 
 void reply_founding(Call& call, const std::optional<Result<void>>& outcome) {
@@ -200,11 +201,18 @@ void choose_coordinators(Call& call, ClusterView& view, Coordinators coordinator
     change_levels(call, view, {.kind = LevelChange::Kind::set_coordinators, .coordinators = coordinators});
 }
 
+/// AUTO shards a ring that has spares.
+Coordinators automatic_setting(const ClusterView& view) {
+    const RingState ring = view.ring();
+    const bool grows = ring.coordinators == Coordinators::one && ring.has_spares() && view.figures().members_have_transactions;
+    return grows || ring.coordinators == Coordinators::grown ? Coordinators::grown : Coordinators::automatic;
+}
+
 void set_coordinators(Call& call, ClusterView& view) {
     const std::string_view who = call.args[2];
     if (word_is(who, "one")) return choose_coordinators(call, view, Coordinators::one);
     if (word_is(who, "all")) return choose_coordinators(call, view, Coordinators::all);
-    if (word_is(who, "auto")) return choose_coordinators(call, view, Coordinators::automatic);
+    if (word_is(who, "auto")) return choose_coordinators(call, view, automatic_setting(view));
     call.reply.error(errors::kSyntax);
 }
 

@@ -80,8 +80,7 @@ void restore(Call& call) {
     const auto filter = packed_bloom_in(payload);
     const auto value = filter ? Result<RestoredValue>() : read_payload(payload);
     if (!value) return call.reply.error(fmt::format("ERR {}", value.error().message));
-    const auto& live = call.node.config().live;
-    const auto limit = static_cast<uint64_t>(live.max_entry_bytes.load());
+    const auto limit = static_cast<uint64_t>(call.max_entry_bytes);
     const uint64_t bytes = filter ? filter->shape.value_bytes() : value->bytes.size();
     if (bytes > limit) return call.reply.error("ERR entry is larger than max-entry-size");
 

@@ -209,6 +209,33 @@ void replicate_blmpop(ReplicaFeed& feed) {
     feed.send_with_rest({"LMPOP"}, 2);
 }
 
+/// Names the elements, which follow `first` other strings in the reply. A push from another datacenter may
+/// reach the list before the change does.
+void restate_taken(ReplicaFeed& feed, bool from_left, size_t first) {
+    const std::vector<std::string_view> strings = feed.reply_strings();
+    for (size_t i = first; i < strings.size(); ++i)
+        feed.send({"lrem", feed.changes().front()->key, from_left ? "1" : "-1", strings[i]});
+}
+template <bool kFromLeft, size_t kFirst>
+void restate_pop(ReplicaFeed& feed) {
+    restate_taken(feed, kFromLeft, kFirst);
+}
+template <size_t kNumKeysAt>
+void restate_mpop(ReplicaFeed& feed) {
+    restate_taken(feed, word_after_keys_is(feed.args(), kNumKeysAt, "left"), 1);
+}
+/// The push comes first, so that a list which is rotated keeps its expiry.
+void restate_move(ReplicaFeed& feed, bool from_left, bool to_left) {
+    feed.send({to_left ? "lpush" : "rpush", feed.args()[2], feed.reply_strings().front()});
+    restate_taken(feed, from_left, 0);
+}
+void restate_lmove(ReplicaFeed& feed) {
+    restate_move(feed, word_is(feed.args()[3], "left"), word_is(feed.args()[4], "left"));
+}
+void restate_rpoplpush(ReplicaFeed& feed) {
+    restate_move(feed, false, true);
+}
+
 constexpr KeySpec kMoves[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete},
                               {.flags = kKeyRW | kKeyInsert, .begin_index = 2}};
 constexpr uint64_t kWriteSlow = kCatWrite | kCatList | kCatSlow;
@@ -217,26 +244,36 @@ constexpr uint64_t kWriteFast = kCatWrite | kCatList | kCatFast;
 constexpr uint64_t kWaits = kWriteSlow | kCatBlocking;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"blmove", 6, kWrite | kDenyOom | kBlocking, kWaits, kMoves, blmove},
-             {'l', lmove_events, kThenDel}, replicate_blmove),
-    on_write({"blmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits, kPopsOneOfLater, blmpop},
-             {'l', blmpop_events, kThenDel}, replicate_blmpop),
-    on_write({"blpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, blpop}, {'l', "lpop", kThenDel},
-             replicate_blpop),
-    on_write({"brpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, brpop}, {'l', "rpop", kThenDel},
-             replicate_brpop),
-    on_write({"brpoplpush", 4, kWrite | kDenyOom | kBlocking, kWaits, kMoves, brpoplpush},
-             {'l', rpoplpush_events, kThenDel}, replicate_brpoplpush),
-    on_write({"lmove", 5, kWrite | kDenyOom, kWriteSlow, kMoves, lmove}, {'l', lmove_events, kThenDel},
-             replicate_verbatim),
-    on_write({"lmpop", -4, kWrite | kMovableKeys, kWriteSlow, kPopsOneOf, lmpop},
-             {'l', lmpop_events, kThenDel}, replicate_verbatim),
-    on_write({"lpop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, lpop}, {'l', "lpop", kThenDel},
-             replicate_verbatim),
-    on_write({"rpop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, rpop}, {'l', "rpop", kThenDel},
-             replicate_verbatim),
-    on_write({"rpoplpush", 3, kWrite | kDenyOom, kWriteSlow, kMoves, rpoplpush},
-             {'l', rpoplpush_events, kThenDel}, replicate_verbatim),
+    restated(on_write({"blmove", 6, kWrite | kDenyOom | kBlocking, kWaits, kMoves, blmove},
+                      {'l', lmove_events, kThenDel}, replicate_blmove),
+             restate_lmove),
+    restated(on_write({"blmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits, kPopsOneOfLater, blmpop},
+                      {'l', blmpop_events, kThenDel}, replicate_blmpop),
+             restate_mpop<2>),
+    restated(on_write({"blpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, blpop},
+                      {'l', "lpop", kThenDel}, replicate_blpop),
+             restate_pop<true, 1>),
+    restated(on_write({"brpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, brpop},
+                      {'l', "rpop", kThenDel}, replicate_brpop),
+             restate_pop<false, 1>),
+    restated(on_write({"brpoplpush", 4, kWrite | kDenyOom | kBlocking, kWaits, kMoves, brpoplpush},
+                      {'l', rpoplpush_events, kThenDel}, replicate_brpoplpush),
+             restate_rpoplpush),
+    restated(on_write({"lmove", 5, kWrite | kDenyOom, kWriteSlow, kMoves, lmove},
+                      {'l', lmove_events, kThenDel}, replicate_verbatim),
+             restate_lmove),
+    restated(on_write({"lmpop", -4, kWrite | kMovableKeys, kWriteSlow, kPopsOneOf, lmpop},
+                      {'l', lmpop_events, kThenDel}, replicate_verbatim),
+             restate_mpop<1>),
+    restated(on_write({"lpop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, lpop},
+                      {'l', "lpop", kThenDel}, replicate_verbatim),
+             restate_pop<true, 0>),
+    restated(on_write({"rpop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, rpop},
+                      {'l', "rpop", kThenDel}, replicate_verbatim),
+             restate_pop<false, 0>),
+    restated(on_write({"rpoplpush", 3, kWrite | kDenyOom, kWriteSlow, kMoves, rpoplpush},
+                      {'l', rpoplpush_events, kThenDel}, replicate_verbatim),
+             restate_rpoplpush),
 };
 
 }  // namespace list_pop_cc

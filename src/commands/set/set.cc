@@ -162,11 +162,20 @@ void spop(Call& call) {
 }
 
 /// Sends the members that were drawn, which the reply lists.
-void replicate_spop(ReplicaFeed& feed) {
-    if (feed.changes().front()->what == KeyChange::What::removed) return feed.send_values();
+void restate_spop(ReplicaFeed& feed) {
     std::vector<std::string_view> words = feed.reply_strings();
     words.insert(words.begin(), {"SREM", feed.args()[1]});
     feed.send_words(words);
+}
+
+void replicate_spop(ReplicaFeed& feed) {
+    feed.changes().front()->what == KeyChange::What::removed ? feed.send_values() : restate_spop(feed);
+}
+
+void restate_smove(ReplicaFeed& feed) {
+    const Args args = feed.args();
+    for (const KeyChange* const change : feed.changes())
+        feed.send({change->key == args[1] ? "srem" : "sadd", change->key, args[3]});
 }
 
 void smove_events(const KeyEvents& events) {
@@ -188,13 +197,15 @@ constexpr CommandSpec kCommands[] = {
     with_prefetch({"sismember", 3, kReadonly | kFast, kReadFast, kMeasures, sismember}, prefetch_member),
     {"smembers", 2, kReadonly, kReadSlow, kReads, smembers},
     with_prefetch({"smismember", -3, kReadonly | kFast, kReadFast, kReads, smismember}, prefetch_member),
-    on_write({"smove", 4, kWrite | kFast, kWriteFast, kMoves, smove}, {'s', smove_events, kThenDel},
-             replicate_verbatim),
+    restated(on_write({"smove", 4, kWrite | kFast, kWriteFast, kMoves, smove}, {'s', smove_events, kThenDel},
+                      replicate_verbatim),
+             restate_smove),
     on_write(with_prefetch({"srem", -3, kWrite | kFast, kWriteFast, kDeletes, srem}, prefetch_member),
              {'s', "srem", kThenDel}, replicate_verbatim),
     {"sscan", -3, kReadonly, kReadSlow, kReads, sscan},
-    on_write({"spop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, spop}, {'s', "spop", kThenDel},
-             replicate_spop),
+    restated(on_write({"spop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, spop},
+                      {'s', "spop", kThenDel}, replicate_spop),
+             restate_spop),
     {"srandmember", -2, kReadonly, kReadSlow, kReads, srandmember},
 };
 

@@ -432,7 +432,8 @@ constexpr uint64_t kReadSlow = kCatRead | kCatStream | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"xadd", -5, kWrite | kDenyOom | kFast, kWriteFast, kAdds, xadd}, {'t', kNoEvent},
+    restated(on_write({"xadd", -5, kWrite | kDenyOom | kFast, kWriteFast, kAdds, xadd}, {'t', kNoEvent},
+                      replicate_xadd),
              replicate_xadd),
     on_write({"xdel", -3, kWrite | kFast, kWriteFast, kDeletes, xdel}, {'t', "xdel"}, replicate_verbatim),
     {"xlen", 2, kReadonly | kFast, kCatRead | kCatStream | kCatFast, kMeasures, xlen},
@@ -440,7 +441,8 @@ constexpr CommandSpec kCommands[] = {
     {"xrevrange", -4, kReadonly, kReadSlow, kReads, xrevrange},
     on_write({"xsetid", -3, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, xsetid}, {'t', "xsetid"},
              replicate_verbatim),
-    on_write({"xtrim", -4, kWrite, kCatWrite | kCatStream | kCatSlow, kDeletes, xtrim}, {'t', "xtrim"},
+    restated(on_write({"xtrim", -4, kWrite, kCatWrite | kCatStream | kCatSlow, kDeletes, xtrim},
+                      {'t', "xtrim"}, replicate_xtrim),
              replicate_xtrim),
 };
 

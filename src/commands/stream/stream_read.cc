@@ -343,9 +343,10 @@ constexpr uint64_t kWaits = kCatStream | kCatSlow | kCatBlocking;
 
 constexpr CommandSpec kCommands[] = {
     {"xread", -4, kReadonly | kBlocking | kMovableKeys, kCatRead | kWaits, kReadsStreams, xread},
-    on_write(
-        {"xreadgroup", -7, kWrite | kBlocking | kMovableKeys, kCatWrite | kWaits, kReadsOfGroup, xreadgroup},
-        {'t', kNoEvent}, replicate_notes),
+    restated(on_write({"xreadgroup", -7, kWrite | kBlocking | kMovableKeys, kCatWrite | kWaits, kReadsOfGroup,
+                       xreadgroup},
+                      {'t', kNoEvent}, replicate_notes),
+             replicate_notes),
 };
 
 }  // namespace stream_read_cc

@@ -163,22 +163,43 @@ void replicate_bzmpop(ReplicaFeed& feed) {
     feed.send_with_rest({"ZMPOP"}, 2);
 }
 
+/// The members follow kFirst other strings in the reply. Only in RESP2 are their scores strings too.
+template <size_t kFirst>
+void restate_pop(ReplicaFeed& feed) {
+    const std::string_view reply = feed.ran().reply;
+    const bool has_doubles = reply[reply.rfind('\n', reply.size() - 2) + 1] == ',';
+    const std::vector<std::string_view> strings = feed.reply_strings();
+    std::vector<std::string_view> words = {"zrem", feed.changes().front()->key};
+    for (size_t i = kFirst; i < strings.size(); i += has_doubles ? 1 : 2) words.push_back(strings[i]);
+    feed.send_words(words);
+}
+
 constexpr uint64_t kWriteFast = kCatWrite | kCatSortedSet | kCatFast;
 constexpr uint64_t kWaits = kCatWrite | kCatSortedSet | kCatBlocking;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"bzmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits | kCatSlow, kPopsOneOfLater, bzmpop},
-             {'z', bzmpop_events, kThenDel}, replicate_bzmpop),
-    on_write({"bzpopmax", -3, kWrite | kBlocking | kFast, kWaits | kCatFast, kPopsAllButLast, bzpopmax},
-             {'z', "zpopmax", kThenDel}, replicate_bzpopmax),
-    on_write({"bzpopmin", -3, kWrite | kBlocking | kFast, kWaits | kCatFast, kPopsAllButLast, bzpopmin},
-             {'z', "zpopmin", kThenDel}, replicate_bzpopmin),
-    on_write({"zmpop", -4, kWrite | kMovableKeys, kCatWrite | kCatSortedSet | kCatSlow, kPopsOneOf, zmpop},
-             {'z', zmpop_events, kThenDel}, replicate_verbatim),
-    on_write({"zpopmax", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, zpopmax},
-             {'z', "zpopmax", kThenDel}, replicate_verbatim),
-    on_write({"zpopmin", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, zpopmin},
-             {'z', "zpopmin", kThenDel}, replicate_verbatim),
+    restated(on_write({"bzmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits | kCatSlow, kPopsOneOfLater,
+                       bzmpop},
+                      {'z', bzmpop_events, kThenDel}, replicate_bzmpop),
+             restate_pop<1>),
+    restated(
+        on_write({"bzpopmax", -3, kWrite | kBlocking | kFast, kWaits | kCatFast, kPopsAllButLast, bzpopmax},
+                 {'z', "zpopmax", kThenDel}, replicate_bzpopmax),
+        restate_pop<1>),
+    restated(
+        on_write({"bzpopmin", -3, kWrite | kBlocking | kFast, kWaits | kCatFast, kPopsAllButLast, bzpopmin},
+                 {'z', "zpopmin", kThenDel}, replicate_bzpopmin),
+        restate_pop<1>),
+    restated(on_write({"zmpop", -4, kWrite | kMovableKeys, kCatWrite | kCatSortedSet | kCatSlow, kPopsOneOf,
+                       zmpop},
+                      {'z', zmpop_events, kThenDel}, replicate_verbatim),
+             restate_pop<1>),
+    restated(on_write({"zpopmax", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, zpopmax},
+                      {'z', "zpopmax", kThenDel}, replicate_verbatim),
+             restate_pop<0>),
+    restated(on_write({"zpopmin", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, zpopmin},
+                      {'z', "zpopmin", kThenDel}, replicate_verbatim),
+             restate_pop<0>),
 };
 
 }  // namespace zset_pop_cc

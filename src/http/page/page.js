@@ -123,6 +123,10 @@ function showWork(ring, members, nodes) {
       lines.push(`${node.client} is catching up with the other replicas on ${info.unsettled_shards} shards.`);
   }
   if (!lines.length) lines.push("Idle: no shards are moving, no hints are pending, and all replicas matched when last compared.");
+  const total = (/** @type {string} */ field) => nodes.reduce((sum, { info }) => sum + Number(info[field] ?? 0), 0);
+  if (total("transactions_completed"))
+    lines.push(`${count(total("transactions_completed"))} commands on several slots have run as transactions, with ` +
+      `${count(total("transaction_retries"))} retries and ${count(total("transaction_lock_waits"))} waits for locks.`);
   place("work-list").replaceChildren(...lines.map((line) => element("li", {}, line)));
 }
 

@@ -16,6 +16,7 @@
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/flush_change.h"
 #include "keyspace/cells/merge_guard.h"
+#include "keyspace/cells/stored_locks.h"
 #include "keyspace/cluster_state/shard_plan.h"
 #include "keyspace/key_refused.h"
 #include "keyspace/stored_pages.h"
@@ -496,6 +497,7 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
     const Record* const found = record(at);
     if (found == nullptr || eviction_mark(*found) != mark || !has_own_level(key)) return false;
     if (!run_.is_linearizable && !decides_alone(at.shard())) return false;
+    if (is_lock_table(key) || is_locked_cell(run_, key)) return false;
     const auto view = CellView::parse(found->value());
     if (!view->exists()) return false;
     if (hidden(*view)) return expire(key);
@@ -605,7 +607,7 @@ void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
 /// Brings the keys that a flush deletes into memory, and returns their names.
 std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional<DbId> db) {
     const auto is_flushed = [&](std::string_view name) {
-        if (db && split_cell_name(name).db != *db) return false;
+        if (is_lock_table(name) || (db && split_cell_name(name).db != *db)) return false;
         if (is_switching_cell(*run_.topology->ring, name)) throw KeyRefused{kKeyIsSwitching};
         return has_own_level(name);
     };

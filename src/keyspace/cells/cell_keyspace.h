@@ -86,6 +86,7 @@ class CellKeyspace final : public StoreKeyspace {
     void swap(unsigned a, unsigned b) override;
 
     // ---- what only a cluster's node does
+    CellStore& cell_store() const { return *run_.cells; }
     /// The key's cell, or its head; empty when there's none.
     std::string_view cell(std::string_view key);
     /// Why the running command can't use a key that it hasn't declared, as an error; empty if it can.

@@ -9,6 +9,7 @@
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/cell_name.h"
 #include "engine/format/key_ttl.h"
+#include "keyspace/cluster_state/transaction_state.h"
 #include "keyspace/load_in_place.h"
 #include "keyspace/page_overlay.h"
 #include "repl/paged/paged_cell.h"
@@ -76,6 +77,9 @@ static bool count_alike(const CellFacts& before, const CellFacts& after) {
 
 void CellStore::account(const KeyRef& key, const CellFacts* before, const CellFacts* after) {
     cluster_.leases.note_change(key.slot);
+    const bool lived = before != nullptr && before->exists, lives = after != nullptr && after->exists;
+    const bool is_hidden = is_lock_table(key.bytes);
+    if (is_hidden) cluster_.transactions->shards.note_change(key.shard(), (lives ? 1 : 0) - (lived ? 1 : 0));
     ShardCells& cells = cluster_.cells[key.shard()];
     const auto add = [](std::atomic<int64_t>& count, int64_t change) {
         if (change != 0)
@@ -88,13 +92,15 @@ void CellStore::account(const KeyRef& key, const CellFacts* before, const CellFa
         return cluster_.forest.update(key.slot, key.bytes, before->entry, after->entry);
     }
     const auto one = [](const CellFacts* facts, bool of) { return facts != nullptr && of ? 1 : 0; };
-    const bool lived = before != nullptr && before->exists, lives = after != nullptr && after->exists;
     const int keys = one(after, lives) - one(before, lived);
     const int with_expiry =
         one(after, after != nullptr && after->has_ttl) - one(before, before != nullptr && before->has_ttl);
-    if (keys != 0 || with_expiry != 0) cells.by_db.add(split_cell_name(key.bytes).db, keys, with_expiry);
+    if ((keys != 0 || with_expiry != 0) && !is_hidden) {
+        cells.by_db.add(split_cell_name(key.bytes).db, keys, with_expiry);
+        add(cells.slot_keys[key.slot % kSlotsPerShard], keys);
+        if (lived && !lives) cluster_.transactions->deletions.note(key, before->entry);
+    }
     add(cells.keys, keys);
-    add(cells.slot_keys[key.slot % kSlotsPerShard], keys);
     add(cells.tombstones, one(after, !lives) - one(before, !lived));
     add(cells.with_expiry, with_expiry);
     add(cells.with_siblings, one(after, after != nullptr && after->has_siblings) -
@@ -193,7 +199,7 @@ Record* CellStore::force_into_pages(WriteBatch& batch, const KeyRef& key, Record
 void CellStore::note_merge(const KeyRef& key, const Record* old, const CellView* next) {
     std::atomic<uint64_t>& merges = cluster_.cells[key.shard()].merges;
     merges.store(merges.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
-    if (!cluster_.changed_keys.wanted()) return;
+    if (!cluster_.changed_keys.wanted() || is_lock_table(key.bytes)) return;
     Stamp newest = next != nullptr ? next->newest() : 0;
     if (old != nullptr) {
         const CellView before = CellView::of_valid(old->value());

@@ -19,6 +19,8 @@
 
 namespace torc {
 
+class StepHost;
+
 /// What is counted of a cell.
 struct CellFacts {
     bool exists = false;
@@ -95,6 +97,9 @@ class CellStore {
     const SizeLimits* size_limits = &kSizeLimits;
     /// The record by which the running script can be taken back (node/local/dispatch/script_retry.h).
     CellUndo undo{*this};
+
+    /// Set for the store of each worker.
+    StepHost* step_host = nullptr;
 
     /// A number for new pages.
     uint64_t new_collection() { return cluster_.actor + cluster_.paged_cells.fetch_add(1); }

@@ -41,6 +41,7 @@ void append_flush(std::string& changes, ShardId shard, std::optional<DbId> db) {
 bool apply_flush(CellStore& cells, WriteBatch& batch, ShardId shard, std::string_view cell) {
     Store& store = cells.store();
     const auto is_flushed = [cell](std::string_view name) {
+        if (is_lock_table(name)) return false;
         return cell.size() == 1 || split_cell_name(name).db == static_cast<DbId>(cell[1]);
     };
     const KeyCursor cursor(store);

@@ -15,6 +15,7 @@
 #include "commands/node_view.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/merge_guard.h"
+#include "keyspace/cells/step_commands.h"
 #include "repl/cell/cell_trim.h"
 #include "repl/cell/unseen_writes.h"
 #include "repl/versions/stamp_clock.h"
@@ -233,12 +234,12 @@ constexpr CommandSpec kForgetCommand{"forget", -3, kWrite | kQuiet, 0, kPairs, f
 constexpr CommandSpec kRelogCommand{"relog", -2, kWrite | kQuiet, 0, kChanges, relog};
 
 bool is_replicated(const CommandSpec& spec) {
-    return (spec.flags & kInternal) == 0 || &spec == &kFlushShardCommand || &spec == &kExpireCommand ||
+    return (spec.flags & (kInternal | kTransactionStep)) != kInternal || &spec == &kFlushShardCommand || &spec == &kExpireCommand ||
            &spec == &kEvictCommand || &spec == &kTrimCommand || &spec == &kRemoveFieldsCommand;
 }
 
 const CommandSpec* errand_command(std::string_view name) {
-    return name == kFlushShardCommand.name ? &kFlushShardCommand : nullptr;
+    return name == kFlushShardCommand.name ? &kFlushShardCommand : find_step_command(name);
 }
 
 std::string_view cell_refusal(const std::optional<CellView>& cell, int64_t now_ms, std::string_view local) {

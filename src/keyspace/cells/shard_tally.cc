@@ -1,11 +1,13 @@
 #include "keyspace/cells/shard_tally.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "base/bytes/byte_reader.h"
 #include "base/bytes/coding.h"
 #include "base/hashing/hash.h"
 #include "cluster/wire/cell_name.h"
+#include "keyspace/cluster_state/transaction_state.h"
 
 namespace torc {
 namespace {
@@ -45,7 +47,9 @@ class SummaryBuilder final : public TableHook::Builder {
 CellFacts ShardTally::count(SlotId slot, std::string_view name, const CellView& cell, int sign) {
     const CellFacts facts = cell_facts(name, cell);
     const int64_t bytes = sign * static_cast<int64_t>(facts.bytes);
-    if (facts.exists) {
+    if (facts.exists && is_lock_table(name)) {
+        keys_ += sign;
+    } else if (facts.exists) {
         keys_ += sign;
         slot_keys_[slot % kSlotsPerShard] += sign;
         DatabaseTally& database = databases_[split_cell_name(name).db];
@@ -109,6 +113,9 @@ bool ShardTally::read_summary(std::string_view summary) {
 void ShardTally::add_to(ClusterCore& cluster, ShardId shard) const {
     ShardCells& counts = cluster.cells[shard];
     counts.keys += keys_;
+    // Only lock tables are counted in no slot.
+    cluster.transactions->shards.note_change(shard,
+                                             keys_ - std::reduce(slot_keys_.begin(), slot_keys_.end()));
     for (unsigned i = 0; i < kSlotsPerShard; ++i) counts.slot_keys[i] += slot_keys_[i];
     counts.tombstones += tombstones_;
     counts.with_siblings += with_siblings_;
@@ -145,6 +152,7 @@ void clear_tally(ClusterCore& cluster, ShardId shard) {
         *count = 0;
     for (auto& count : counts.slot_keys) count = 0;
     counts.by_db.clear();
+    cluster.transactions->shards.note_change(shard, -cluster.transactions->shards.tables(shard));
 }
 
 void spoil_all_leaves(ClusterCore& cluster, ShardId shard) {

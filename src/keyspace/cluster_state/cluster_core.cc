@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/random/rng.h"
 #include "consensus/group_table.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
+#include "keyspace/cluster_state/transaction_state.h"
 #include "keyspace/page_snapshots.h"
 
 namespace torc {
@@ -38,7 +40,8 @@ ClusterCore::ClusterCore(NodeId self_id, ActorId actor_id, std::string own_datac
       datacenter(std::move(own_datacenter)),
       snapshots(std::make_unique<PageSnapshots>()),
       rounds(std::make_unique<ReapingRounds>(self_id, actor_id)),
-      groups(std::make_unique<GroupTable>(self_id, actor_id)) {
+      groups(std::make_unique<GroupTable>(self_id, actor_id)),
+      transactions(std::make_unique<TransactionState>(lock_tables, Rng(actor_id).next())) {
     auto none = std::make_shared<Topology>();
     none->ring = std::make_shared<const RingTable>(RingState{});
     topology_ = std::move(none);

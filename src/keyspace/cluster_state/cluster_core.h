@@ -47,6 +47,7 @@ class CellObserver;
 class GroupTable;
 class PageSnapshots;
 class ReapingRounds;
+struct TransactionState;
 
 /// Another node, as workers need to know it.
 struct Peer {
@@ -176,6 +177,8 @@ class ClusterCore {
     std::atomic<bool> databases_enabled{false};
     /// Every node understands a SCAN cursor with a position (cluster/wire/scan_cursor.h).
     std::atomic<bool> scans_within_slots{false};
+    /// Every member is known to understand Coordinators::grown.
+    std::atomic<bool> members_have_transactions{false};
     SwapState swaps;
     /// Of a cell of so many bytes replicas are sent what a write has changed in it. Set before the node serves.
     size_t least_patched = 2048;
@@ -218,6 +221,9 @@ class ClusterCore {
     const std::unique_ptr<ReapingRounds> rounds;
     /// The consensus groups. None may be used while the node is loading.
     const std::unique_ptr<GroupTable> groups;
+    std::atomic<int64_t> lock_tables{0};  // in all shards
+    const std::unique_ptr<TransactionState> transactions;
+    bool has_lock_tables() const { return __builtin_expect(lock_tables.load(std::memory_order_relaxed) != 0, 0); }
 
     /// Has this node no cell at all?
     bool is_empty() const;

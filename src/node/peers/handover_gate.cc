@@ -13,6 +13,9 @@ constexpr int64_t kClaimTimeoutMs = 500;
 /// A blocked command has taken nothing, and needs no reply.
 bool is_owed_a_reply(const ClientCore* client) {
     if (client->feeder != nullptr) return false;
+    const BlockStatus& status = client->state->block_status;
+    if (client->cluster.command.transaction != nullptr && (!status.is_blocked() || status.is_retrying()))
+        return true;
     return client->output.size() > client->sendable() ||
            (!client->replies->empty() && !client->cluster.waits_elsewhere);
 }
@@ -48,7 +51,7 @@ void HandoverGate::advance() {
 }
 
 bool HandoverGate::has_finished() const {
-    if (ops_.any_delays_handover(next_since_ns_)) return false;
+    if (ops_.any_delays_handover(next_since_ns_) || has_other_work_()) return false;
     if (plans_.ring().state().next_swap && split_command_mark_.use_count() > 1) return false;
     return plans_.topology().handover != HandoverStage::closing ||
            (!ops_.any_delays_handover(INT64_MAX) && std::ranges::none_of(clients_, is_owed_a_reply));

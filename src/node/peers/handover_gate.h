@@ -32,6 +32,8 @@ class HandoverGate {
         const bool is_at_rest = seen_version_ == plans_.topology().version && claim_deadlines_ms_.empty();
         if (__builtin_expect(!is_at_rest, 0)) advance();
     }
+    /// No topology counts as seen while this returns true.
+    void delay_while(std::function<bool()> has_work) { has_other_work_ = std::move(has_work); }
     /// Tells the node that this worker no longer acts on any topology.
     void stop() { cluster_.worker_gone(this); }
     /// A command that runs in parts keeps a copy until its last part has ended, even if its client has left.
@@ -63,6 +65,7 @@ class HandoverGate {
     uint64_t seen_version_;
     uint64_t next_version_;      // to be reported when the work up to `next_since_ns_` has finished
     int64_t next_since_ns_ = 0;  // monotonic
+    std::function<bool()> has_other_work_ = [] { return false; };
     std::map<ShardId, int64_t> claim_deadlines_ms_;  // of the shards whose relayed writes wait
 };
 

@@ -58,7 +58,9 @@ void adopt_ring(WorkerCore& worker, const RingTable& before, const RingTable& af
     if (worker.run.databases != after.state().databases) renumber_databases(worker, after);
     if (const auto& swap = after.state().next_swap) prepare_watches_for_swap(worker, *swap);
     const NodeId self = worker.node.cluster->self;
-    reroute_waits_in(worker, before.owned(self) & ~after.owned(self));
+    // A command that waits for several keys may have to become a transaction.
+    const bool is_being_sharded = after.has_transactions() && !before.has_transactions();
+    reroute_waits_in(worker, is_being_sharded ? ShardSet().set() : before.owned(self) & ~after.owned(self));
 }
 
 }  // namespace torc

@@ -16,9 +16,25 @@ ShardPlans::ShardPlans(ClusterCore& cluster, const LoopClock& clock)
 
 bool ShardPlans::refresh() {
     if (cluster_.topology_version() == topology_->version) return false;
-    topology_ = cluster_.topology();
+    std::shared_ptr<const Topology> next = cluster_.topology();
+    std::vector<NodeId> coordinators;
+    if (next->ring->epoch() != ring().epoch() && next->ring->state().cluster_id == ring().state().cluster_id)
+        for (ShardId shard = 0; shard < kShards; ++shard) coordinators.push_back(coordinator_of(plan(shard)));
+    topology_ = std::move(next);
     distinct_.clear();
+    note_reassigned(coordinators);
     return true;
+}
+
+void ShardPlans::note_reassigned(std::span<const NodeId> earlier_coordinators) {
+    for (ShardId shard = 0; const NodeId earlier : earlier_coordinators) {
+        const Peer* const peer = topology_->peer(earlier);
+        const bool may_write =
+            earlier == cluster_.self || (peer != nullptr && peer->liveness == Liveness::alive);
+        if (may_write && earlier != coordinator_of(plan(shard)))
+            reassigned_ms_[shard] = last_reassigned_ms_ = clock_.now_ms();
+        ++shard;
+    }
 }
 
 bool ShardPlans::is_alone() const {

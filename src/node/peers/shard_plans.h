@@ -70,6 +70,11 @@ class ShardPlans {
     bool is_handed_over(ShardId shard) const {
         return cluster_.taken(shard) && clock_.now_ms() >= cluster_.taken_since_ms(shard) + kHandoverMs;
     }
+    /// True if a ring step has given the shard another coordinator within that time, without a handover.
+    bool was_reassigned(ShardId shard, int64_t within_ms = kHandoverMs) const {
+        return __builtin_expect(clock_.now_ms() < last_reassigned_ms_ + within_ms, 0) &&
+               clock_.now_ms() < reassigned_ms_[shard] + within_ms;
+    }
     /// False while coordination of the shard moves to or from this node. Its deletions of expired keys would
     /// race with the other coordinator's writes.
     bool may_expire(ShardId shard) const {
@@ -101,6 +106,7 @@ class ShardPlans {
         if (__builtin_expect(stale, 0)) compute(plan, shard, copies);
         return plan;
     }
+    void note_reassigned(std::span<const NodeId> earlier_coordinators);
     void compute(SharedPlan& plan, ShardId shard, Copies copies);
     const SharedPlan& reduced_plan(ShardId shard, Copies copies);
 
@@ -114,6 +120,8 @@ class ShardPlans {
     std::vector<int64_t> mismatch_until_ms_;
     std::vector<int64_t> whole_until_ms_;
     int64_t last_whole_until_ms_ = INT64_MIN;
+    std::vector<int64_t> reassigned_ms_ = std::vector<int64_t>(kShards, INT64_MIN);
+    int64_t last_reassigned_ms_ = INT64_MIN;
 };
 
 }  // namespace torc

@@ -7,6 +7,7 @@
 
 #include "base/bytes/coding.h"
 #include "bus/patched_changes.h"
+#include "cluster/wire/cell_name.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/leaderless/transfer/whole_cell_ops.h"
@@ -108,11 +109,15 @@ bool MergeServer::has_room_for_hint(const Merge& merge) const {
 /// nothing is, because the keys' coordinator keeps to its own limit, as with Redis' replica-ignore-maxmemory.
 bool MergeServer::may_need_memory(std::string_view changes) const {
     if (peers_.local.evicts()) return false;
+    bool has_value = false;
     while (const auto change = next_change(changes)) {
+        // A transaction's coordinators have judged the room, and its deletions need locks.
+        if (is_lock_table(change->key)) return false;
+        if (has_value) continue;
         const auto cell = CellView::parse(change->cell);
-        if (!cell || cell->exists()) return true;
+        has_value = !cell || cell->exists();
     }
-    return false;
+    return has_value;
 }
 
 /// A merge that must wait for the log, or may be refused for lack of memory, goes to an executor instead.

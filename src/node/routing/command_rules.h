@@ -43,6 +43,7 @@ class CommandRules {
     /// Visits the cell names of the keys, in each database that the command may use.
     template <class Visit>
     void for_each_cell_name(const RouteInput& in, Visit visit) const {
+        if ((in.spec().flags & kTransactionStep) != 0) return for_each_key(in, visit);
         for (const DbId db : databases_of(worker_, *in.client.state, in.spec(), in.args))
             for_each_key(in,
                          [&](std::string_view key) { visit(worker_.run.databases.name_of(db, key).view()); });

@@ -269,6 +269,7 @@ bool ForwardOp::has_other_coordinator() const {
 /// What may be sent twice needn't wait for it. A blocking write has no deadline, and is given that of any write.
 bool ForwardOp::leave_target(int64_t now_ms) {
     const bool is_in_doubt = request_.write && !request_.resendable && !is_blocked_;
+    if (is_in_doubt && request_.gives_up_on_suspect) return on_deadline();
     if (is_in_doubt && (!request_.waits || now_ms < sent_ms_ + peers_.clock.request_timeout_ms())) return false;
     // Where it waited it mustn't be called any more.
     if (request_.waits) end_session();

@@ -48,9 +48,10 @@ struct ForwardedRequest {
     bool resp3 = false, readonly = false;
     uint8_t read_level = ForwardMessage::kDefaultLevel, write_level = ForwardMessage::kDefaultLevel;
     std::optional<std::string> user;
-    bool write = false;       // it may change data
-    bool resendable = false;  // it may be sent again although an earlier attempt may have run
-    bool waits = false;       // it may block until there are elements
+    bool write = false;                // it may change data
+    bool resendable = false;           // it may be sent again although an earlier attempt may have run
+    bool waits = false;                // it may block until there are elements
+    bool scripts_cross_slots = false;  // as in RequestOptions; only for this node
     bool finishable = false;  // it may be answered from its receipt (node/leaderless/quorum/write_finisher.h)
 
     // ---- where it runs
@@ -71,7 +72,8 @@ struct ForwardedRequest {
     int attempts = 0;
     /// An earlier attempt of a write was never answered, so no reply may say that it wasn't applied.
     bool maybe_applied = false;
-    bool has_firm_deadline = false;  // a read that doesn't wait longer for a busy node
+    bool has_firm_deadline = false;    // a read that doesn't wait longer for a busy node
+    bool gives_up_on_suspect = false;  // a write whose sender can find out by itself whether it has run
 
     /// Null if no client waits for the reply.
     ClientCore* client() const { return origin == nullptr ? nullptr : origin->client(); }

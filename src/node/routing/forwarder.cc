@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/wire/slots.h"
 #include "commands/command_table.h"
 #include "commands/db_argument.h"
 #include "keyspace/cells/internal_commands.h"
@@ -128,6 +129,9 @@ void Forwarder::send(ForwardedRequest&& request) {
     if (__builtin_expect(request.waits, 0) &&
         (drop_if_closing(request) || end_if_unblocked(request) || refuse_if_no_longer_permitted(request)))
         return;
+    // A command that has blocked under one coordinator goes on as a transaction of its client's node.
+    if (__builtin_expect(request.waits, 0) && request.attempts != 0 && blocks_across_slots(request))
+        request.node = peers_.cluster.self;
     if (request.deadline_ms == 0)
         request.deadline_ms = peers_.clock.now_ms() + peers_.clock.request_timeout_ms();
     const NodeId target = request.node != 0 ? request.node : coordinator_of(peers_.plans.plan(request.shard));
@@ -136,6 +140,16 @@ void Forwarder::send(ForwardedRequest&& request) {
         run_here(std::move(request));
     else
         send_to_peer(std::move(request), target);
+}
+
+bool Forwarder::blocks_across_slots(const ForwardedRequest& request) const {
+    if (!peers_.plans.ring().has_transactions()) return false;
+    const std::vector<std::string_view> words = request.commands.views().front();
+    const auto keys = rules_.key_positions(*CommandTable::instance().find(words.front()), words);
+    const auto slot_of = [&](const KeyPosition& key) {
+        return key_slot(words[static_cast<size_t>(key.index)]);
+    };
+    return std::ranges::adjacent_find(keys, std::not_equal_to(), slot_of) != keys.end();
 }
 
 void Forwarder::send_to_peer(ForwardedRequest&& request, NodeId target) {
@@ -167,6 +181,7 @@ void Forwarder::run_here(ForwardedRequest&& request) {
     task.settings.write_level = request.write_level;
     task.settings.writes = std::move(request.writes);
     task.settings.local = request.local;
+    task.settings.scripts_cross_slots = request.scripts_cross_slots;
     task.settings.origin_user = request.user;
     task.session = request.order != 0 || request.waits ? request.session : 0;
     task.origin = request.origin;

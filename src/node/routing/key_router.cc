@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
+#include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/own_share.h"
 #include "keyspace/cluster_state/replica_disks.h"
 #include "keyspace/key_refused.h"
@@ -17,6 +18,7 @@
 #include "node/local/clients/key_waits.h"
 #include "node/local/dispatch/script_retry.h"
 #include "node/routing/local_read.h"
+#include "resp/number.h"
 
 namespace torc {
 namespace {
@@ -46,15 +48,6 @@ bool names_several_keys(const CommandRules& rules, const RouteInput& in) {
     return keys > 1;
 }
 
-/// WATCH and EXEC aren't relayed, since they belong to a session on this node.
-bool must_relay_read(const RouteInput& in, const ShardPlan& plan) {
-    if (const FirstRead* const first = in.client.cluster.request.first_read.get();
-        first && first->skipped_coordinator)
-        return plan.best >= 0 && plan.best != plan.self;
-    return __builtin_expect(plan.self_yields(), 0) && (in.spec().flags & kReadonly) != 0 &&
-           KeyRouter::must_relay(in.client, plan);
-}
-
 ShardPlan without_refusing_disks(ShardPlan plan, const ReplicaDisks& disks) {
     for (Replica& replica : plan.replicas) replica.usable &= replica.self || !refuses_data(replica.disk);
     std::erase_if(plan.fallbacks, [&](NodeId node) { return refuses_data(disks.state_of(node)); });
@@ -75,7 +68,8 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
 
     // The shard's coordinator coordinates these keys even if their policy leaves it without a copy.
     const ShardPlan& replicas = peers_.plans.plan(shard, copies_of_keys(in));
-    const bool relays = write ? must_relay(in.client, plan) : must_relay_read(in, plan);
+    const bool relays = write ? must_relay(in.client, plan, shard) : must_relay_read(in, plan, shard);
+    if (write && !relays && holds_after_ring_step(in.client, shard)) return Routed::wait;
     if (__builtin_expect(state.request.relayed, 0) && write &&
         peers_.handover.holds_until_taken(in.client, shard))
         return Routed::wait;
@@ -95,7 +89,8 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
         // acknowledged.
         const bool is_current =
             peers_.plans.trusts_own_copy(plan, shard) && !ConsistencyLevels::strict(in.client);
-        needs_quorum = !is_current && !mutant("stale-coordinator");
+        needs_quorum =
+            (!is_current && !mutant("stale-coordinator")) || (in.spec().flags & kReadsQuorumFirst) != 0;
     } else {
         const bool compares_later = access == Access::read && replicas.self_owns() && cluster.settled(shard);
         needs_quorum = state.request.must_join || (level != Consistency::one && !compares_later);
@@ -147,7 +142,7 @@ Routed KeyRouter::avoid_disk_fault(const RouteInput& in, ShardId shard, bool wri
 bool KeyRouter::apply_policies(const RouteInput& in, bool write) {
     ClusterClient& state = in.client.cluster;
     rules_.for_each_key(in, [&](std::string_view key) { peers_.levels.add_key(state, key); });
-    if (!write || !state.policy) return true;
+    if (!write || !state.policy || (in.spec().flags & kTransactionStep) != 0) return true;
     const auto fits = [limit = state.policy->max_entry_bytes](std::string_view word) {
         return word.size() <= limit;
     };
@@ -178,11 +173,40 @@ bool KeyRouter::lacks_handoff(const RouteInput& in) {
     return lacks;
 }
 
-bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
+/// WATCH and EXEC aren't relayed, since they belong to a session on this node.
+bool KeyRouter::must_relay_read(const RouteInput& in, const ShardPlan& plan, ShardId shard) const {
+    if (const FirstRead* const first = in.client.cluster.request.first_read.get();
+        first && first->skipped_coordinator)
+        return plan.best >= 0 && plan.best != plan.self;
+    return __builtin_expect(plan.self_yields(), 0) && (in.spec().flags & kReadonly) != 0 &&
+           must_relay(in.client, plan, shard);
+}
+
+/// The previous coordinator may not have the new ring yet. Its last writes would race with this one, and both
+/// could end in doubt.
+bool KeyRouter::holds_after_ring_step(ClientCore& client, ShardId shard) {
+    constexpr int64_t kRingSpreadsMs = 200;
+    const auto is_over = [this, shard] { return !peers_.plans.was_reassigned(shard, kRingSpreadsMs); };
+    return !is_over() && peers_.paused.pause(client, PauseReason::handover, is_over);
+}
+
+Routed KeyRouter::route_flush(const RouteInput& in) {
+    const int64_t number = parse_integer(in.args[1].substr(0, in.args[1].find(kAllDatabases))).value_or(-1);
+    if (number < 0 || number >= kShards) return Routed::here;  // the command reports the error
+    const auto shard = static_cast<ShardId>(number);
+    const ShardPlan& plan = peers_.plans.plan(shard);
+    if (must_relay(in.client, plan, shard) || (!plan.self_owns() && plan.best >= 0))
+        return forward_or_redirect(in, static_cast<SlotId>(shard * kSlotsPerShard), plan, true);
+    if (peers_.levels.level(in.client, true) == Consistency::one) return Routed::here;
+    return holds_after_ring_step(in.client, shard) || catch_up_.holds(in.client, shard) ? Routed::wait
+                                                                                        : Routed::here;
+}
+
+bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan, ShardId shard) const {
     if (plan.best < 0 || plan.best == plan.self) return false;
     if (plan.self_stepped_down()) return true;
     if (client.cluster.request.relayed) return false;
-    if (plan.self_yields()) return true;
+    if (plan.self_yields() || peers_.plans.was_reassigned(shard)) return true;
     const Replica& best = plan.replicas[static_cast<size_t>(plan.best)];
     return best.ceded || (plan.self_owns() && !plan.taken && best.alive && best.settled);
 }
@@ -284,6 +308,10 @@ Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, Consist
     // A write must find every earlier write that a majority has acknowledged.
     terms.level = write ? Consistency::quorum : level;
     terms.must = !write || ConsistencyLevels::strict(in.client);
+    if ((in.spec().flags & kTransactionStep) != 0) {  // its lock table is that of one datacenter
+        terms.level = write ? Consistency::local_quorum : level;
+        terms.must = true;
+    }
     // The last writes of a fallback coordinator, before it handed the shard over, may be on that node alone.
     terms.all_alive =
         write && replicas.self_owns() && peers_.cluster.settled(shard) && !peers_.plans.is_handed_over(shard);
@@ -304,6 +332,10 @@ Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms t
     rules_.for_each_cell_name(in, [&](std::string_view key) {
         if (all_shards || shard_of(key_slot(key)) == shard) keys.emplace_back(key);
     });
+    // The write must not pass a lock that only other replicas know.
+    if (write && peers_.plans.ring().has_transactions() && is_replica &&
+        (in.spec().flags & kTransactionStep) == 0)
+        keys.push_back(lock_table_name(shard, false, peers_.cluster.datacenter));
     // A write needs the other half of the time for its replication.
     const int64_t timeout_ms = peers_.clock.request_timeout_ms() / (write ? 2 : 1);
     JoinOp& op = peers_.ops.add(

@@ -33,6 +33,8 @@ class KeyRouter {
 
     Routed route(const RouteInput& in, SlotId slot, Access access);
 
+    /// For the flush of one shard's leaderless keys, which deletes only those that this node's copy has.
+    Routed route_flush(const RouteInput& in);
     /// Pauses the client until other replicas have sent the command's keys of this shard, or all its keys
     /// where one node coordinates all shards.
     Routed read_replicas(const RouteInput& in, ShardId shard, JoinTerms terms, bool write);
@@ -40,7 +42,7 @@ class KeyRouter {
     Routed wait_for_catch_up(const RouteInput& in, ShardId shard);
     /// True if a write that a peer sent here must go on to another node. The peer may not know yet that this
     /// node has handed the shard over, or has lost it by a pause or by suspicion.
-    static bool must_relay(const ClientCore& client, const ShardPlan& plan);
+    bool must_relay(const ClientCore& client, const ShardPlan& plan, ShardId shard) const;
     /// Sets the command's policy from those of its keys. Returns false, and sets the error, if an argument is
     /// larger than that allows. There must be policies.
     bool apply_policies(const RouteInput& in, bool write);
@@ -51,6 +53,8 @@ class KeyRouter {
     bool lacks_handoff(const RouteInput& in);
 
   private:
+    bool must_relay_read(const RouteInput& in, const ShardPlan& plan, ShardId shard) const;
+    bool holds_after_ring_step(ClientCore& client, ShardId shard);
     bool admit(const RouteInput& in, const ShardPlan& plan, bool write);
     Routed avoid_disk_fault(const RouteInput& in, ShardId shard, bool write);
     Copies copies_of_keys(const RouteInput& in);

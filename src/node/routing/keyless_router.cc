@@ -187,7 +187,7 @@ Routed KeylessRouter::route_script(const RouteInput& in) {
     const bool write = rules_.is_write(in);
     if (write && in.client.cluster.request.relayed && peers_.handover.holds_until_taken(in.client, 0))
         return Routed::wait;
-    const bool stays = !in.is_from_client() && !(write && KeyRouter::must_relay(in.client, plan));
+    const bool stays = !in.is_from_client() && !(write && keys_.must_relay(in.client, plan, 0));
     if (stays || remote_coordinator_of(plan) == 0) {
         if (!in.client.replies->empty()) return in.wait_for_replies();
         return keys_.wait_for_catch_up(in, 0);

@@ -8,6 +8,7 @@
 #include "cluster/wire/slots.h"
 #include "commands/db_argument.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cells/step_commands.h"
 #include "keyspace/key_refused.h"
 #include "node/leaderless/quorum/join_op.h"
 #include "node/local/clients/key_waits.h"
@@ -53,11 +54,16 @@ Routed Router::route(const RouteInput& in) {
     const bool has_levels = peers_.plans.ring().has_levels() || in.client.cluster.linearizable != nullptr;
     if (__builtin_expect(has_levels, 0))
         if (const auto routed = levels_->route_unadmitted(in)) return *routed;
-    if ((spec.flags & kInternal) != 0) return Routed::here;
+    if ((spec.flags & kInternal) != 0) {
+        if (&spec == &kFlushShardCommand) return keys_.route_flush(in);
+        return (spec.flags & kTransactionStep) != 0 ? route_step(in) : Routed::here;
+    }
     if (const Routed admitted = admit(in); __builtin_expect(admitted != Routed::here, 0)) return admitted;
     if (__builtin_expect(
             (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kCountsKeys | kRunsQueue)) != 0, 0))
         if (const Routed admitted = admit_walks(peers_, in); admitted != Routed::here) return admitted;
+    if (__builtin_expect(!in.command.one_key || spec.spread == Spread::watch, 0))
+        if (const auto routed = cross_shard_->route(in)) return *routed;
     if (__builtin_expect(has_levels, 0))
         if (const auto routed = levels_->route(in)) return *routed;
     if (__builtin_expect(in.command.one_key && spec.spread != Spread::watch, 1))
@@ -170,11 +176,30 @@ Routed Router::admit_during_swap(const RouteInput& in) {
 /// Scripts and walks may touch any key. Returns Routed::here if the command may be routed now.
 Routed Router::admit_unnamed_keys(const RouteInput& in) {
     if (!rules_.may_touch_any_key(in)) return Routed::here;
-    if (peers_.plans.ring().decides_as_one()) return switch_.wait_for_handover(in);
+    if (peers_.plans.ring().decides_as_one()) {
+        // A script may have been taken back for a lock from the time when the ring was sharded.
+        if (peers_.cluster.has_lock_tables() &&
+            std::exchange(in.client.cluster.command.needs_all_slots, false) &&
+            peers_.paused.pause(in.client, PauseReason::key_lock, nullptr))
+            return Routed::wait;
+        return switch_.wait_for_handover(in);
+    }
     // Where no switch is possible, the keyspace judges each key that a pattern of SORT names.
     const bool needs_all_slots = in.client.cluster.command.needs_all_slots || rules_.queues_walk(in) ||
                                  (CommandRules::must_switch_first(in) && switch_.may_switch());
     return needs_all_slots ? switch_.wait_for_one_coordinator(in) : Routed::here;
+}
+
+Routed Router::route_step(const RouteInput& in) {
+    if (const Routed admitted = admit(in); admitted != Routed::here) return admitted;
+    if (peers_.plans.ring().has_levels())
+        if (const auto routed = levels_->route(in)) return *routed;
+    in.client.cluster.policy = RequestPolicy{.sloppy = false};
+    const SlotId slot = key_slot(in.args[kStepTableAt]);
+    if ((in.spec().flags & kWrite) != 0) return keys_.route(in, slot, KeyRouter::Access::write);
+    const bool needs_quorum =
+        (in.spec().flags & kReadsQuorumFirst) != 0 || !peers_.plans.trusts_own_copy(shard_of(slot));
+    return keys_.route(in, slot, needs_quorum ? KeyRouter::Access::quorum_read : KeyRouter::Access::read);
 }
 
 Routed Router::route_by_keys(const RouteInput& in) {

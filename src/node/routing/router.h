@@ -7,7 +7,8 @@
 //   flushes, WAIT          CommandSplitter
 //   no keys                KeylessRouter, or it runs here
 //
-// On a ring with linearizable keys, LevelRouting looks at the command before these.
+// Before these, CrossShardRouting may make a transaction of the command, and on a ring with linearizable keys
+// LevelRouting looks at it.
 //
 // A command that must not overtake the earlier ones of its connection waits for their replies
 // (pipeline_step.h).
@@ -35,6 +36,13 @@ class LevelRouting {
     virtual CommandPath path_of(ShardId shard) = 0;
 };
 
+/// The Router's call into node/transactions. It returns nothing if the Router is to go on with the command.
+class CrossShardRouting {
+  public:
+    virtual ~CrossShardRouting() = default;
+    virtual std::optional<Routed> route(const RouteInput& in) = 0;
+};
+
 class Router {
   public:
     struct Parts {
@@ -50,8 +58,9 @@ class Router {
     explicit Router(const Parts& parts);
 
     Routed route(const RouteInput& in);
-    /// Must be called before the first command.
+    /// Both must be called before the first command.
     void set_levels(LevelRouting& levels) { levels_ = &levels; }
+    void set_cross_shard(CrossShardRouting& cross_shard) { cross_shard_ = &cross_shard; }
     KeyRouter& keys() { return keys_; }
     CommandSplitter& splitter() { return splitter_; }
     TransactionRouter& transactions() { return transactions_; }
@@ -66,6 +75,7 @@ class Router {
     Routed admit_to_pipeline(const RouteInput& in);
     Routed admit_during_swap(const RouteInput& in);
     Routed admit_unnamed_keys(const RouteInput& in);
+    Routed route_step(const RouteInput& in);
     Routed route_by_keys(const RouteInput& in);
 
     PeerLayer& peers_;
@@ -77,6 +87,7 @@ class Router {
     TransactionRouter transactions_;
     KeylessRouter keyless_;
     LevelRouting* levels_ = nullptr;
+    CrossShardRouting* cross_shard_ = nullptr;
 };
 
 }  // namespace torc

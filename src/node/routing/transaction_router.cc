@@ -118,7 +118,7 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
     const ClusterClient& state = in.client.cluster;
     const ShardPlan& plan = peers_.plans.plan(shard_of(slot));
     const bool write = rules_.is_write(in);
-    const bool stays = !in.is_from_client() && !(write && KeyRouter::must_relay(in.client, plan));
+    const bool stays = !in.is_from_client() && !(write && keys_.must_relay(in.client, plan, shard_of(slot)));
     const NodeId target = stays ? 0 : remote_coordinator_of(plan);
     const bool watches = state.watch.node != 0 || client.watch != nullptr ||
                          (!in.is_from_client() && state.request.must_watch);

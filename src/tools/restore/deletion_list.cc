@@ -84,6 +84,7 @@ void DeletionFinder::take_of_cluster(const RecordView& record, Lsn frame) {
         const auto cell = is_cell ? CellView::parse(record.value) : std::nullopt;
         if (!cell || cell->exists() || stamp_ms(cell->newest()) + kRepairedAfterMs < ms) return;
     }
+    if (is_lock_table(record.key)) return;
     const RingTable* const ring = ring_at(ms);
     const ShardId shard = shard_of(record.slot);
     if (ring == nullptr || shard >= kShards || !ring->owns(chain_->node, shard)) return;

@@ -176,6 +176,7 @@ Result<void> PastKeys::walk_node(size_t index, const KeyFilter& filter, const Vi
     PastValue plain;
     const auto report = [&](const RecordView& record) -> Result<void> {
         if (record.db == 0 && is_reported(index, shard_of(record.slot))) return {};
+        if (record.type == ValueType::cell && is_lock_table(record.key)) return {};
         const DatabaseKey name =
             record.type == ValueType::cell
                 ? databases_.key_of(record.key)

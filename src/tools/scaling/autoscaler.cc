@@ -72,8 +72,7 @@ struct Spread {
 std::string why_no_node_helps(const ScalingStatus& status, const Spread& spread, double threshold) {
     if (status.has_one_coordinator && members_of(status) >= status.replicas)
         return "load is high, but a new node would be a spare without keys, because one node coordinates all "
-               "slots. Use larger machines, or shard the keys with TORC.RING COORDINATORS ALL; commands over "
-               "several slots then get CROSSSLOT";
+               "slots. Use larger machines, or add a node and send TORC.RING COORDINATORS AUTO";
     // A new node takes a part of what all nodes share, but not of what only some have.
     if (spread.mean <= threshold && spread.max - spread.min > threshold)
         return fmt::format(

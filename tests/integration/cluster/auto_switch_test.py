@@ -222,7 +222,7 @@ class Spares(ThreeNodes):
         self.cluster.wait_settled()
         self.assertEqual(spare.call("RENAME", "key0", "renamed"), b"OK")
         self.assertEqual((self.slots_held(spare), spare.ring()["spares"]), (0, [spare.name_in_cluster.encode()]))
-        self.assertIn(b"COORDINATORS ALL", spare.ring()["advice"])
+        self.assertIn(b"COORDINATORS AUTO", spare.ring()["advice"])
         self.assertIn("has joined as a spare", self.nodes[0].log_end(100))
 
         leaver = self.coordinator()

@@ -142,7 +142,7 @@ TEST(Autoscaler, NoSpareIsAdded) {
     story.status.has_one_coordinator = true;
     story.total_memory = 2.7;
     EXPECT_EQ(story.pass(3600), "");
-    EXPECT_TRUE(story.last.why.contains("TORC.RING COORDINATORS ALL")) << story.last.why;
+    EXPECT_TRUE(story.last.why.contains("TORC.RING COORDINATORS AUTO")) << story.last.why;
     story.status.has_one_coordinator = false;
     EXPECT_EQ(story.pass(3600), "SN");
 }

@@ -222,7 +222,8 @@ void CommandStream::on_reply(const LeaderReply& reply) {
                 append_received(*frame, attempt_, first_number_);
             return;
         case ReplyType::needs_one_group:
-            return await_reroute();
+            await_reroute();
+            return reroute_if_settled();
         case ReplyType::ended:
             return;
     }
@@ -437,6 +438,7 @@ ForwardedRequest CommandStream::first_as_request(const CommandBody& body) {
     request.write = body.options.writes;
     request.resendable = !request.write;
     request.node = shared_.peers.cluster.self;
+    request.scripts_cross_slots = shared_.peers.plans.ring().has_transactions();
     request.session = client_.state->id;
     request.origin = client_.replies;
     request.order = client_.cluster.next_order++;
@@ -466,7 +468,9 @@ ForwardedRequest CommandStream::first_as_request(const CommandBody& body) {
 /// The Forwarder takes the commands to an executor, where they are routed like any others.
 void CommandStream::reroute_if_settled() {
     const RingState& ring = shared_.peers.plans.ring().state();
-    if (ring.level_switch || (!blocking_ && !ring.has_one_group)) return;
+    if (ring.level_switch ||
+        (!blocking_ && !ring.has_one_group && !shared_.peers.plans.ring().has_transactions()))
+        return;
     while (!unanswered_.empty()) {
         const CommandBody body = decoded_body(bodies_.view().substr(0, unanswered_.front().bytes));
         if (unanswered_.front().kind == Kind::watch) {

@@ -2,22 +2,19 @@
 
 #include <fmt/format.h>
 
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/cell_name.h"
 #include "cluster/wire/slots.h"
 #include "commands/errors.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cells/step_commands.h"
 #include "keyspace/entries/position_records.h"
+#include "keyspace/key_refused.h"
 #include "node/linearizable/leader/leader_session.h"
 #include "node/local/dispatch/refusals.h"
 #include "node/routing/walk_admission.h"
 
 namespace torc {
-namespace {
-
-constexpr std::string_view kMixedLevels =
-    "ERR Keys in request are of different levels: some are linearizable, and some are not";
-
-}  // namespace
 
 void LevelRouter::Keys::add(KeyLevel level, SlotId key_slot) {
     has_linearizable |= level == KeyLevel::linearizable;
@@ -54,7 +51,8 @@ std::optional<Routed> LevelRouter::route_unadmitted(const RouteInput& in) {
         if (state->session != nullptr) return state->session->route(in);
         state->running = nullptr;
     }
-    if ((in.spec().flags & kInternal) == 0) return std::nullopt;
+    if ((in.spec().flags & (kInternal | kTransactionStep)) != kInternal || &in.spec() == &kFlushShardCommand)
+        return std::nullopt;
     return ring().has_levels() && is_replicated(in.spec()) ? route_own_command(in) : Routed::here;
 }
 
@@ -81,6 +79,12 @@ std::optional<Routed> LevelRouter::route(const RouteInput& in) {
     LinearizableClient& state = linearizable_state(in.client);
     const CommandSpec& spec = in.spec();
     if (__builtin_expect(runs_queue(spec), 0)) return route_exec(in);
+    // A step keeps its level during a switch, which waits for it.
+    if (__builtin_expect((spec.flags & kTransactionStep) != 0, 0)) {
+        const std::string_view table = in.args[kStepTableAt];
+        return is_linearizable_cell(ring(), table) ? std::optional(to_leader_.route(in, key_slot(table)))
+                                                   : std::nullopt;
+    }
     const bool is_watch = spec.spread == Spread::watch;
     if (is_watch && in.client.state->in_multi) return Routed::here;  // the command reports the error
     Keys keys = keys_of(in);

@@ -9,6 +9,7 @@
 #include "commands/acl/user_table.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/client_registry.h"
+#include "node/local/clients/cross_shard_command.h"
 #include "node/local/clients/key_waits.h"
 
 namespace torc {
@@ -35,12 +36,13 @@ size_t words_footprint(const std::vector<std::string>& words) {
 
 size_t client_footprint(const ClientCore& client) {
     const ClientState& state = *client.state;
+    const CrossShardCommand* const transaction = client.cluster.command.transaction.get();
     return sizeof(ClientCore) + sizeof(ClientState) + buffer_footprint(client.input) +
            buffer_footprint(client.output) + client.replies->bytes() + words_footprint(client.retry) +
            (client.key_wait == nullptr ? 0 : words_footprint(client.key_wait->words)) +
            (state.queue.empty() ? 0 : state.queued_bytes) + state.channel_bytes + state.watched_bytes +
            words_footprint(state.tracking.prefixes) + state.name.size() + state.library_name.size() +
-           state.library_version.size();
+           state.library_version.size() + (transaction == nullptr ? 0 : transaction->footprint());
 }
 
 /// Replication and the bus have limits of their own.

@@ -92,9 +92,12 @@ struct ForwardSource {
 struct CommandSender {
     uint64_t link = 0;    // by which the command came; 0: the connection is on this node
     uint64_t client = 0;  // its id on its own node; 0: there is none, or it isn't known
+    bool is_relay = false;  // it stands for a third node's client, and its own node reports the changed keys
 };
 
+class CrossShardCommand;
 struct LinearizableClient;
+struct WatchedKeys;
 
 /// The first run of a read that runs again because a digest differed.
 struct FirstRead {
@@ -111,6 +114,7 @@ struct RequestOptions {
     uint8_t write_level = ForwardMessage::kDefaultLevel;
     bool must_join = false;   // what this node has isn't enough, even for a read (a digest differed)
     bool must_watch = false;  // an EXEC: refused where no key is watched (ForwardMessage::watches)
+    bool scripts_cross_slots = false;  // a leader has taken back this script, or one before it
     bool relayed = false;     // a forward that mustn't go on to a third node
     int64_t deadline_ms = 0;  // cluster time; what hasn't begun by then isn't run. 0: none
     ForwardSource source = {};
@@ -157,6 +161,7 @@ struct ClusterClient {
         bool has_late_commands = false;  // its node commands stay on this node (late_commands.h)
         bool needs_catch_up = false;   // it must not run while undeclared keys may be stale
         bool finds_no_element = false;  // a blocking pop that has tried to run directly on its leader
+        bool has_watched_versions = false;  // a WATCH has added its keys to Watch::keys
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read
         /// A read of several slots on a sharded ring. After damage it runs in parts, which repair their keys.
         enum class Slots : uint8_t { undecided, read_here, damaged_here } slots = Slots::undecided;
@@ -165,6 +170,7 @@ struct ClusterClient {
         /// The shards that it has read besides the one that it is routed by, while Attempt::joined.
         std::unique_ptr<std::vector<ShardId>> other_shards;
         std::unique_ptr<PauseTimes> pauses;
+        std::shared_ptr<CrossShardCommand> transaction;
     } command;
     void end_command() {
         attempt = {};
@@ -198,6 +204,7 @@ struct ClusterClient {
         NodeId node = 0;       // where its WATCHed keys are watched; 0: here, or none
         int slot = -1;         // of those keys
         bool is_lost = false;  // who watches can't tell any more: EXEC has to fail
+        std::shared_ptr<WatchedKeys> keys;  // on a ring with cross-shard transactions
     } watch;
 
     /// May a command run, or be sent, before every forward has been answered? It would overtake none.

@@ -26,6 +26,14 @@ int64_t PausedClients::waited_ms(const ClientCore& client, PauseReason reason) {
     return time ? advance_time_ms() - time->since_ms : 0;
 }
 
+int64_t PausedClients::longest_wait_ms(PauseReason reason, int64_t timeout_ms) const {
+    int64_t longest_ms = 0;
+    for (const Paused& paused : paused_)
+        if (paused.reason == reason && paused.time.timeout_ms == timeout_ms)
+            longest_ms = std::max(longest_ms, time_ms_ - paused.time.since_ms);
+    return longest_ms;
+}
+
 void PausedClients::wake_due(bool is_tick) {
     const int64_t now_ms = advance_time_ms();
     std::erase_if(paused_, [&](const Paused& paused) {

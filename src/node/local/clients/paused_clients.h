@@ -29,9 +29,11 @@ enum class PauseReason : uint8_t {
     disk,         // a replica with a better disk is about to take over
     flush,        // this thread is in the middle of a large flush
     waiter,       // a key is reserved for a blocked client that has been called
+    key_lock,     // a cross-shard transaction has locked a key
 };
-inline constexpr auto kPauseReasonNames = std::to_array<std::string_view>(
-    {"handover", "coordinator", "catch_up", "replica", "leader", "ring", "disk", "flush", "waiter"});
+inline constexpr auto kPauseReasonNames =
+    std::to_array<std::string_view>({"handover", "coordinator", "catch_up", "replica", "leader", "ring",
+                                     "disk", "flush", "waiter", "key_lock"});
 
 /// A command's first pause for one reason, by the list's own clock.
 struct PauseTime {
@@ -53,6 +55,8 @@ class PausedClients {
     bool pause(ClientCore& client, PauseReason reason, Condition is_over, int64_t timeout_ms = kNoTimeout);
     /// The time since the command's first pause for that reason, or 0.
     int64_t waited_ms(const ClientCore& client, PauseReason reason);
+    /// The longest such time among the paused commands that may wait for `timeout_ms`.
+    int64_t longest_wait_ms(PauseReason reason, int64_t timeout_ms) const;
     uint64_t count(PauseReason reason) const { return counts_[static_cast<size_t>(reason)].load(); }
 
     /// Wakes the clients whose wait is over. Call it at the end of each loop iteration, and at each tick.

@@ -76,6 +76,7 @@ std::optional<size_t> ClientControl::publish_after_commit(const ClientState& cli
     WorkerCore& worker = registry_.core_of(client).worker;
     RunningCommand& run = worker.run;
     const bool may_be_undone = run.is_linearizable || run.locks.is_optimistic() ||
+                               worker.workspace_run != nullptr ||
                                (run.cells != nullptr && run.cells->undo.is_recording());
     if (may_be_undone || (!run.news.events.empty() && run.news.message_bytes < kMaxHeldBytes)) {
         run.news.add_message(kind, channel, text);

@@ -96,6 +96,9 @@ class ClusterHooks {
     // ---- keys of several slots (node/routing/coordinator_switch.h)
     /// True if a command that needs several slots would switch the ring to one coordinator.
     virtual bool may_switch() const = 0;
+    /// True if it would run as a cross-shard transaction instead.
+    virtual bool has_transactions() const = 0;
+    bool reaches_other_slots() const { return may_switch() || has_transactions(); }
     /// A sentence that tells the client how its command can get several slots.
     virtual std::string_view several_slots_remedy() const = 0;
     /// The error of a script's KEYS or the like, if this node's copy may lack keys; else empty.

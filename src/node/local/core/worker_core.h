@@ -25,6 +25,7 @@
 namespace torc {
 
 struct ClientCore;
+struct WorkspaceRun;
 
 /// A parsed command, looked up and hashed, but not yet checked.
 struct Prepared {
@@ -78,6 +79,7 @@ struct WorkerCore : ClientThread {
     bool out_of_memory = false;  // it may run elsewhere only (ClusterHooks::route)
     RunningCommand run;
     RecordUndo undo{run.store};  // of an optimistic script on a single server
+    WorkspaceRun* workspace_run = nullptr;  // set if it runs on private copies (dispatch/workspace_run.h)
     ChangeDraft effects;  // for followers
     std::vector<std::unique_ptr<StoreKeyspace>> keyspaces;  // by logical database
     std::vector<KeyPosition> key_positions;

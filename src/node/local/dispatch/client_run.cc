@@ -7,6 +7,7 @@
 #include "commands/call.h"
 #include "commands/node_view.h"
 #include "node/local/clients/client_core.h"
+#include "node/local/clients/cross_shard_command.h"
 #include "node/local/clients/key_waits.h"
 #include "node/local/core/command_databases.h"
 #include "node/local/core/worker_core.h"
@@ -170,7 +171,8 @@ bool ClientCore::run_retry() {
     else
         prepare(worker, *state, command);
     // What it would take would be lost with it.
-    if (__builtin_expect(command.spec != nullptr && may_wait_for_elements(*command.spec), 0) && port.peer_left()) {
+    if (__builtin_expect(command.spec != nullptr && may_wait_for_elements(*command.spec), 0) &&
+        (cluster.command.transaction == nullptr || cluster.command.transaction->has_blocked()) && port.peer_left()) {
         start_closing(true);
         return false;
     }
@@ -249,7 +251,8 @@ bool ClientCore::queues_pushes() const {
 /// Pushes also wait for a forwarded command that may block. But its reply may never come, so they can't
 /// be queued behind it. They stay in the inbox until the command has replied or blocked.
 bool ClientCore::defers_pushes() const {
-    return state->tracking.on.load(std::memory_order_relaxed) && cluster.waits_elsewhere &&
+    return state->tracking.on.load(std::memory_order_relaxed) &&
+           (cluster.waits_elsewhere || cluster.command.transaction != nullptr) &&
            (!state->block_status.is_blocked() || state->block_status.is_retrying());
 }
 

@@ -17,7 +17,9 @@
 #include "commands/node_view.h"
 #include "commands/transactions.h"
 #include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/own_share.h"
+#include "node/local/clients/cross_shard_command.h"
 #include "node/local/clients/reply_room.h"
 #include "node/local/core/command_databases.h"
 #include "node/local/core/disk_health.h"
@@ -29,6 +31,7 @@
 #include "node/local/dispatch/forward_accounting.h"
 #include "node/local/dispatch/gates.h"
 #include "node/local/dispatch/late_commands.h"
+#include "node/local/dispatch/locked_keys.h"
 #include "node/local/dispatch/migration.h"
 #include "node/local/dispatch/optimistic_script.h"
 #include "node/local/dispatch/refusals.h"
@@ -37,6 +40,7 @@
 #include "node/local/dispatch/serve_waits.h"
 #include "node/local/dispatch/short_path.h"
 #include "node/local/dispatch/transaction.h"
+#include "node/local/dispatch/workspace_run.h"
 #include "node/local/pubsub/notifier.h"
 
 namespace torc {
@@ -72,6 +76,25 @@ Outcome route_again(WorkerCore& worker, ClientCore& client) {
     client.pause = Pause::retry;
     client.handle->wake();
     return abandon_attempt(worker, client);
+}
+
+/// Returns nothing if no transaction has locked the command's keys.
+std::optional<Outcome> hold_back_for_locks(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
+    const LockCheck check = check_key_locks(worker, client, *command.spec, args);
+    if (!check.is_paused && check.refusal.empty()) return std::nullopt;
+    abandon_attempt(worker, client);
+    if (check.is_paused) return Outcome::again;
+    const size_t mark = client.reply.position();
+    refuse_command(worker, client, command, check.refusal);
+    apply_reply_mode(client, mark);
+    return Outcome::done;
+}
+
+Outcome resume_cross_shard(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+    if (runs_queue(*command.spec) && has_late_commands(client, *command.spec))
+        return begin_late_commands(worker, client, command);
+    const std::shared_ptr<CrossShardCommand> transaction = client.cluster.command.transaction;
+    return transaction->resume(command);
 }
 
 // ---- running. With kShort, these steps leave out what the short path has excluded (short_path.h).
@@ -169,11 +192,7 @@ Outcome park(WorkerCore& worker, ClientCore& client, const Prepared& command) {
         apply_reply_mode(client, mark);
         return Outcome::done;
     }
-    const ShardId shard = worker.locks.blocked_by();
-    client.pause = Pause::lock;
-    client.parked_at = shard;
-    // When the lock came free meanwhile, come back by way of the loop all the same: others have their turn.
-    if (!client.handle->park(worker.run.store.shard_lock(shard))) client.handle->wake();
+    park_client(worker, client);
     return Outcome::again;
 }
 
@@ -409,8 +428,10 @@ template <bool kShort>
     if (!kShort && !command.one_key && want_exact_counts(worker, client, spec))
         return start_fetch(worker, client);
     if (has_moved_pages && !lock_page_homes(worker, client, other_dbs)) return park(worker, client, command);
+    if (!kShort && run.cells != nullptr && (run.cells->cluster().has_lock_tables() || &spec == &kFlushShardCommand))
+        if (const auto held_back = hold_back_for_locks(worker, client, command, args)) return *held_back;
     if (!kShort && __builtin_expect(worker.node.key_waits.has_reservations(), 0) &&
-        pause_for_reserved_keys(worker, client, spec))
+        pause_for_reserved_keys(worker, client, spec, args))
         return abandon_attempt(worker, client);
     if (!kShort && __builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
         return route_again(worker, client);
@@ -515,7 +536,7 @@ std::optional<Outcome> route(WorkerCore& worker, ClientCore& client, const Prepa
             if (client.feeder == nullptr) account_routed(client, *command.spec, words_of(worker, command));
             break;
         case Routed::wait:
-            return Outcome::again;
+            return client.cluster.command.transaction != nullptr ? resume_cross_shard(worker, client, command) : Outcome::again;
         case Routed::refused:
             refuse_command(worker, client, command, error);
             break;
@@ -569,6 +590,8 @@ Outcome done_or_blocked(ClientCore& client) {
     // What may run is asked of the command behind it.
     if (__builtin_expect((spec.flags & kSetsLevels) != 0, 0) && state.authenticated)
         return dispatch_with(worker, client, command);
+    if (__builtin_expect(client.cluster.command.transaction != nullptr, 0))
+        return resume_cross_shard(worker, client, command);
     if (__builtin_expect(!arity_fits(spec, args.size()), 0))
         return refused(fmt::format("ERR wrong number of arguments for '{}' command", full_name(command)));
     state.last_command.store(&spec, std::memory_order_relaxed);
@@ -647,6 +670,14 @@ Outcome refuse_early(WorkerCore& worker, ClientCore& client, const Prepared& com
     return Outcome::done;
 }
 
+void park_client(WorkerCore& worker, ClientCore& client) {
+    const ShardId shard = worker.locks.blocked_by();
+    client.pause = Pause::lock;
+    client.parked_at = shard;
+    // When the lock came free meanwhile, come back by way of the loop all the same: others have their turn.
+    if (!client.handle->park(worker.run.store.shard_lock(shard))) client.handle->wake();
+}
+
 void release_batch(WorkerCore& worker) {
     worker.short_path.close();
     if (__builtin_expect(worker.scripting == nullptr, 1)) worker.locks.release();
@@ -675,7 +706,9 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     const ReplyRoom room = source.empty() ? room_of_reply(client) : ReplyRoom{most_bytes};
     const ReplyBound errors_fit(client.reply, SIZE_MAX);
     try {
-        if (!refuses_further_write(worker, spec, client.reply)) run_row<false>(worker, client, spec, args, room);
+        if (worker.workspace_run != nullptr)
+            run_row_in_workspace(client, spec, args, room);
+        else if (!refuses_further_write(worker, spec, client.reply)) run_row<false>(worker, client, spec, args, room);
     } catch (const PageIsDamaged&) {
         pages.undo_step();
         worker.run.news.take_back();

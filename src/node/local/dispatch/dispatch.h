@@ -47,6 +47,8 @@ void prefetch_pages(WorkerCore& worker, const Prepared& first);
 /// after the last. Between the instructions of a slow script it releases nothing: the locks are the script's.
 Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command);
 void release_batch(WorkerCore& worker);
+/// Pauses the client until the lock that the worker has just failed to take is free.
+void park_client(WorkerCore& worker, ClientCore& client);
 /// Ends a command that hasn't run with this error.
 Outcome refuse_early(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view text);
 /// TORC.WITH: dispatches the command behind the prefix, at the levels that the prefix says. Without a cluster every

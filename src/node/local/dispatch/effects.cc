@@ -132,19 +132,21 @@ uint64_t publish_effects(WorkerCore& worker) {
     return worker.effects.empty() ? 0 : worker.node.followers.publish(worker.effects);
 }
 
+void relay_to_peers(WorkerCore& worker, const CommandEvents& command) {
+    const bool peers_want_events = !command.events.empty() && worker.node.notifier.has_subscriptions();
+    if (!peers_want_events && command.messages.empty()) return;
+    // One worker sends all events to the other nodes, so that those of a key stay in order.
+    worker.node.post_to_first_worker(
+        [command](WorkerCore& first) { first.coordinator->relay_events(command); });
+}
+
 void publish_news(WorkerCore& worker, const ClientCore& client) {
     KeyNews& news = worker.run.news;
     const CommandSender sender =
         client.feeder == nullptr ? CommandSender{0, client.state->id} : client.cluster.request.sender;
     if (worker.coordinator != nullptr) worker.coordinator->report_changes(news.changes, sender);
-    const bool peers_want_events = !news.events.empty() && worker.node.notifier.has_subscriptions();
-    if (worker.coordinator != nullptr && (peers_want_events || !news.messages.empty())) {
-        // One worker sends all events to the other nodes, so that those of a key stay in order.
-        worker.node.post_to_first_worker(
-            [command = static_cast<const CommandEvents&>(news)](WorkerCore& first) {
-                first.coordinator->relay_events(command);
-            });
-    }
+    if (worker.coordinator != nullptr) relay_to_peers(worker, news);
+    if (sender.is_relay) news.changes.clear();
     worker.node.notifier.publish(news, sender.link == 0 ? sender.client : 0);
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "commands/effects/replica_feed.h"
+#include "keyspace/command_events.h"
 
 namespace torc {
 
@@ -23,5 +24,8 @@ uint64_t publish_effects(WorkerCore& worker);
 /// Publishes the command's keyspace events, held messages and invalidations, on this node and the others.
 /// Call it after the commit, under the locks.
 void publish_news(WorkerCore& worker, const ClientCore& client);
+
+/// On a cluster: sends a command's events and messages to the nodes that want them.
+void relay_to_peers(WorkerCore& worker, const CommandEvents& command);
 
 }  // namespace torc

@@ -216,12 +216,13 @@ bool own_log_works(const GateInput& in, std::string& why) {
 
 /// On a cluster another node may run the command: the coordinator looks again (ClusterHooks::route).
 bool log_works(const GateInput& in, std::string& why) {
-    return (in.worker.coordinator != nullptr && !has(in, kInternal)) || own_log_works(in, why);
+    const bool is_routed = !has(in, kInternal) || has(in, kTransactionStep);
+    return (in.worker.coordinator != nullptr && is_routed) || own_log_works(in, why);
 }
 
 /// The router can't tell what a script will add, so each of its commands is checked where it runs.
 bool logs_take_inner_command(const GateInput& in, std::string& why) {
-    if (in.worker.coordinator != nullptr && !has(in, kWrite)) return true;
+    if (in.worker.coordinator != nullptr && (!has(in, kWrite) || in.worker.workspace_run != nullptr)) return true;
     if (!own_log_works(in, why)) return false;
     const RunningCommand& run = in.worker.run;
     if (!run.is_linearizable || frees_space(in.spec)) return true;

@@ -61,7 +61,7 @@ bool has_node_commands(const std::vector<QueuedCommand>& queue) {
 bool node_commands_are_late(const ClientCore& client) {
     const ClusterHooks* const cluster = client.worker.coordinator.get();
     return cluster != nullptr && (client.cluster.command.has_late_commands ||
-                                  (has_irreversible_script(*client.state) && cluster->may_switch()));
+                                  (has_irreversible_script(*client.state) && cluster->reaches_other_slots()));
 }
 
 Outcome wait(ClientCore& client) {

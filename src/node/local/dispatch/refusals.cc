@@ -64,6 +64,7 @@ void refuse_command(WorkerCore& worker, ClientCore& client, const Prepared& comm
         const std::string_view code[] = {text.substr(0, text.find(' '))};
         return client.trace->contents.add(TraceRecord::Kind::refusal, 0, 0, code);
     }
+    if (command.spec != nullptr && (command.spec->flags & kTransactionStep) != 0) return;  // no client sees it
     worker.node.error_stats.count(text);
     if (command.spec != nullptr && (command.spec->flags & kInternal) == 0)
         worker.stats.rejected(*command.spec);

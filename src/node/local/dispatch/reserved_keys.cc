@@ -4,16 +4,19 @@
 
 #include "cluster/wire/cell_name.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cells/step_commands.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/dispatch/command_keys.h"
+#include "transaction/step_codec.h"
 
 namespace torc {
 namespace {
 
-bool may_take_elements(const CommandSpec& spec) {
-    const auto deletes = [](const KeySpec& keys) { return (keys.flags & kKeyDelete) != 0; };
-    return (spec.flags & kWrite) != 0 &&
-           (may_wait_for_elements(spec) || std::ranges::any_of(spec.keys, deletes));
+/// A later lock of an attempt can't wait, since the blocked client may need the attempt's other keys.
+bool is_first_lock_of_pop(const CommandSpec& spec, Args args) {
+    if ((spec.flags & kTransactionStep) == 0 || !may_meet_locks(args[kStepBytesAt])) return false;
+    const std::optional<ShardStep> step = decode_step(args[kStepBytesAt], args.subspan(kStepKeysAt));
+    return step && step->yields_to_waiters && step->is_first_lock();
 }
 
 bool finds_its_own_keys(const CommandSpec& spec) {
@@ -47,12 +50,13 @@ bool pause_behind(WorkerCore& worker, ClientCore& client, const std::shared_ptr<
     return true;
 }
 
-bool pause_for_named_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+bool pause_for_named_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
     constexpr int64_t kMostMs = 1000;
     KeyWaits& waits = worker.node.key_waits;
     const Clock& clock = worker.node.environment.clock;
     const KeyWait* const own = client.called_wait.get();
-    if ((spec.flags & kInternal) != 0 || (own != nullptr && (spec.flags & kWrite) == 0)) return false;
+    if ((spec.flags & kInternal) != 0 && !is_first_lock_of_pop(spec, args)) return false;
+    if (own != nullptr && (spec.flags & kWrite) == 0) return false;
     return std::ranges::any_of(worker.run.known, [&](const KeyRef& name) {
         if (!waits.has_reservations(name.shard())) return false;
         const DatabaseKey key = worker.run.databases.key_of(name.bytes);
@@ -77,8 +81,14 @@ bool pause_for_unnamed_keys(WorkerCore& worker, ClientCore& client, const Comman
 
 }  // namespace
 
-bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
-    return pause_for_named_keys(worker, client, spec) || pause_for_unnamed_keys(worker, client, spec);
+bool may_take_elements(const CommandSpec& spec) {
+    const auto deletes = [](const KeySpec& keys) { return (keys.flags & kKeyDelete) != 0; };
+    return (spec.flags & kWrite) != 0 &&
+           (may_wait_for_elements(spec) || std::ranges::any_of(spec.keys, deletes));
+}
+
+bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+    return pause_for_named_keys(worker, client, spec, args) || pause_for_unnamed_keys(worker, client, spec);
 }
 
 }  // namespace torc

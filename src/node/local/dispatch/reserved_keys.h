@@ -9,13 +9,17 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include "commands/args.h"
+
 namespace torc {
 
 struct ClientCore;
-struct CommandSpec;
 struct WorkerCore;
 
+/// True for pops and deletions.
+bool may_take_elements(const CommandSpec& spec);
+
 /// Returns true if it has paused the client. The command's keys must be locked.
-bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec);
+bool pause_for_reserved_keys(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args);
 
 }  // namespace torc

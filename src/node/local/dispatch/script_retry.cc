@@ -63,7 +63,8 @@ bool has_irreversible_script(const ClientState& client) {
 
 bool may_lack_keys(const WorkerCore& worker, const ClientCore& client) {
     return worker.coordinator != nullptr &&
-           (client.cluster.attempt.is_behind || worker.coordinator->may_switch());
+           (client.cluster.attempt.is_behind || worker.coordinator->reaches_other_slots() ||
+            worker.node.cluster->has_lock_tables());
 }
 
 bool prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
@@ -91,7 +92,11 @@ void note_inner_command(WorkerCore& worker, const ClientCore& client, const Comm
     if (!is_irreversible(spec)) {
         if (record_inner_command(worker, client, spec, args)) return;
         // The record is full, so a later key of another slot would leave the script half done.
-        if (!client.cluster.attempt.is_behind) worker.node.cluster->switch_request.make("script");
+        if (!client.cluster.attempt.is_behind) {
+            if (!worker.coordinator->may_switch())
+                return keep_script(worker);  // nor would it fit into a workspace
+            worker.node.cluster->switch_request.make("script");
+        }
         if (can_take_back_script(worker)) throw ScriptRunsAgain{};
     }
     keep_script(worker);

@@ -43,25 +43,13 @@ bool moves_element(const KeyWait& wait) {
     return wait.spec->keys.size() == 2;
 }
 
-ValueType awaited_type(const KeyWait& wait) {
-    const uint64_t family = wait.spec->categories;
-    return (family & kCatStream) != 0      ? ValueType::stream
-           : (family & kCatSortedSet) != 0 ? ValueType::zset
-                                           : ValueType::list;
-}
-
-/// A group's reader gets an error when its stream is deleted. Other waiters wait for the next value.
-bool reads_in_group(const KeyWait& wait) {
-    return awaited_type(wait) == ValueType::stream && (wait.spec->flags & kWrite) != 0;
-}
-
 /// Only a value of its own type serves a command: under the key that was written, or the source of a move.
 bool met_another_type(WorkerCore& worker, const KeyWait& wait, std::string_view key) {
-    if (!wait.reply.starts_with("-WRONGTYPE") || reads_in_group(wait)) return false;
+    if (!wait.reply.starts_with("-WRONGTYPE") || reads_in_group(*wait.spec)) return false;
     const auto at = moves_element(wait) ? worker.run.known.begin()
                                         : std::ranges::find(worker.run.known, key, &KeyRef::bytes);
     const Lookup found = worker.run.store.lookup(worker.run.store.physical_db(wait.db), *at);
-    return found.state != Lookup::State::resident || found.record->type() != awaited_type(wait);
+    return found.state != Lookup::State::resident || found.record->type() != awaited_type(*wait.spec);
 }
 
 /// The outcome of running a waiting command once.
@@ -248,7 +236,7 @@ std::optional<ValueType> look_at_cell(Store& store, const KeyRef& key, Waits& fi
 /// is the longest that its keys stay reserved, and may be 0.
 bool call_wait(WorkerCore& worker, KeyWait& wait, std::string_view key, std::optional<ValueType> type,
                int64_t reserve_ns) {
-    if (type != awaited_type(wait) && !reads_in_group(wait)) return false;
+    if (type != awaited_type(*wait.spec) && !reads_in_group(*wait.spec)) return false;
     if ((moves_element(wait) && key != wait.keys.front()) || wait.handle->peer_left()) return false;
     const int64_t until_ns = reserve_ns == 0 ? 0 : worker.node.environment.clock.monotonic_ns() + reserve_ns;
     return worker.node.key_waits.call(wait, until_ns);
@@ -285,7 +273,7 @@ void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, int
     const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
     walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
         if (!call_wait(worker, wait, key, type, reserve_ns)) return Next::wait;
-        if (awaited_type(wait) != ValueType::stream) return Next::none;
+        if (awaited_type(*wait.spec) != ValueType::stream) return Next::none;
         return wait.queue.kind == KeyWait::Kind::of_group ? Next::queue : Next::wait;
     });
 }
@@ -335,6 +323,22 @@ void serve_key(WorkerCore& worker, DbId db, const std::string& key) {
 
 }  // namespace
 
+ValueType awaited_type(const CommandSpec& spec) {
+    return (spec.categories & kCatStream) != 0      ? ValueType::stream
+           : (spec.categories & kCatSortedSet) != 0 ? ValueType::zset
+                                                    : ValueType::list;
+}
+
+bool reads_in_group(const CommandSpec& spec) {
+    return awaited_type(spec) == ValueType::stream && (spec.flags & kWrite) != 0;
+}
+
+KeyWait::Queue queue_of_wait(const CommandSpec& spec, Args args, Block& block) {
+    if (const auto group_at = static_cast<size_t>(competing_group_at(block)); group_at != 0)
+        return {KeyWait::Kind::of_group, std::string(args[group_at])};
+    return {reads_in_group(spec) ? KeyWait::Kind::claiming : KeyWait::Kind::plain, {}};
+}
+
 void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
     // A group's reader updates its consumer's time. That write must wake no waiter, or two readers would wake
     // each other for ever.
@@ -345,10 +349,7 @@ void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& s
         wait->words.assign(args.begin(), args.end());
     else
         wait->words = std::move(client.state->block.words);
-    if (const auto group_at = static_cast<size_t>(competing_group_at(client.state->block)); group_at != 0)
-        wait->queue = {KeyWait::Kind::of_group, std::string(args[group_at])};
-    else if (reads_in_group(*wait))
-        wait->queue.kind = KeyWait::Kind::claiming;
+    wait->queue = queue_of_wait(spec, args, client.state->block);
     std::vector<KeyPosition> positions;
     find_keys(spec, args, positions);
     for (const KeyPosition& position : positions)
@@ -387,7 +388,7 @@ void pass_call_on(WorkerCore& worker, std::shared_ptr<KeyWait> wait) {
 }
 
 void call_under_locks(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
-    if ((spec.flags & kInternal) != 0) return;
+    if ((spec.flags & (kInternal | kTransactionStep)) == kInternal) return;
     worker.frame.close();
     auto& ready = worker.run.ready;
     const std::shared_ptr<KeyWait> own = std::exchange(client.called_wait, nullptr);

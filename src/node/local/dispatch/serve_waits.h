@@ -4,6 +4,8 @@
 #include <memory>
 
 #include "commands/args.h"
+#include "commands/client_state.h"
+#include "node/local/clients/key_waits.h"
 
 namespace torc {
 
@@ -35,5 +37,11 @@ void pass_call_on(WorkerCore& worker, std::shared_ptr<KeyWait> wait);
 void begin_remote_call(WorkerCore& worker, ClientCore& client);
 /// On the timer, for a client with a `called_wait`. After the deadline it calls the other waiters.
 void check_remote_call(WorkerCore& worker, ClientCore& client);
+
+ValueType awaited_type(const CommandSpec& spec);
+/// A group's reader gets an error when its stream is deleted. Other waiters wait for the next value.
+bool reads_in_group(const CommandSpec& spec);
+/// The queue in which a command waits that has just set `block`.
+KeyWait::Queue queue_of_wait(const CommandSpec& spec, Args args, Block& block);
 
 }  // namespace torc

@@ -97,12 +97,12 @@ void TransactionRunner::unwatch_all(ClientState& client) {
         ClientCore& core = node_.clients.core_of(client);
         core.worker.coordinator->end_watch(core);
     }
+    client.watched_keys = 0;
+    client.watched_bytes = 0;
     if (client.watch == nullptr) return;
     client.watch->dead = true;
     std::lock_guard guard(client.watch_mutex);
     client.watch = nullptr;
-    client.watched_keys = 0;
-    client.watched_bytes = 0;
 }
 
 bool TransactionRunner::spoiled(const ClientState& client) const {

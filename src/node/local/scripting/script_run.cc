@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/io/log.h"
+#include "base/random/thread_rng.h"
 #include "base/script_flags.h"
 #include "cluster/wire/slots.h"
 #include "commands/absent_commands.h"
@@ -14,6 +15,7 @@
 #include "commands/keys/key_patterns.h"
 #include "commands/script/script_scope.h"
 #include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cells/stored_locks.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "keyspace/cluster_state/deadline_extensions.h"
 #include "keyspace/key_refused.h"
@@ -26,6 +28,7 @@
 #include "node/local/dispatch/gates.h"
 #include "node/local/dispatch/optimistic_script.h"
 #include "node/local/dispatch/script_retry.h"
+#include "node/local/dispatch/workspace_run.h"
 
 namespace torc {
 namespace {
@@ -127,6 +130,9 @@ std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
 }
 
 std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
+    constexpr const char* kWalks = "ERR Scripts on a cluster can't use commands that walk the whole keyspace";
+    if (client_.worker.workspace_run != nullptr)
+        return spans_keyspace(spec) && !walks_keys(spec) ? kWalks : "";
     if (client_.cluster.attempt.is_behind && (is_irreversible(spec) || uses_undeclared_keys(spec, words))) {
         runs_again_ = can_take_back_script(client_.worker);
         // Only a script that has changed too much to be taken back gets this error, and it must not be
@@ -135,8 +141,6 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     }
     const RingTable& ring = *client_.worker.coordinator->topology().ring;
     if (spans_keyspace(spec)) {
-        constexpr const char* kWalks =
-            "ERR Scripts on a cluster can't use commands that walk the whole keyspace";
         if (!walks_keys(spec)) return kWalks;
         const bool has_all_keys =
             client_.worker.run.is_linearizable ? ring.state().has_one_group : ring.decides_as_one();
@@ -147,16 +151,16 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     positions.clear();
     if (!find_keys(spec, words, positions)) return {};
     if (ring.state().members.empty()) return "CLUSTERDOWN This node has not joined a cluster yet";
-    if (ring.has_levels())
+    const std::vector<KeyRef>& declared = client_.worker.run.known;
+    if (ring.has_levels() && !(declared.empty() && client_.worker.coordinator->has_transactions()))
         if (const std::string_view why = refusal_for_level(spec, words); !why.empty())
             return why == kKeyOfOtherGroup ? refuse_other_slots(why) : std::string(why);
-    const std::vector<KeyRef>& declared = client_.worker.run.known;
     const auto is_with_declared = [&](const KeyPosition& position) {
         return !declared.empty() &&
                key_slot(words[static_cast<size_t>(position.index)]) == declared.front().slot;
     };
     if (ring.decides_as_one()) return {};
-    if (patterns_leave_slot(spec, words) && client_.worker.coordinator->may_switch())
+    if (patterns_leave_slot(spec, words) && client_.worker.coordinator->reaches_other_slots())
         return refuse_other_slots("ERR A BY or GET pattern of SORT names keys of other slots");
     if (std::ranges::all_of(positions, is_with_declared)) return {};
     return refuse_other_slots(
@@ -190,8 +194,8 @@ std::string_view ScriptRun::refusal_for_level(const CommandSpec& spec, Args word
 
 std::string ScriptRun::refuse_other_slots(std::string_view why) {
     const ClusterHooks& cluster = *client_.worker.coordinator;
-    if (cluster.may_switch()) {
-        node_.cluster->switch_request.make("script");
+    if (cluster.reaches_other_slots()) {
+        if (cluster.may_switch()) node_.cluster->switch_request.make("script");
         runs_again_ = can_take_back_script(client_.worker);
         if (!runs_again_) return fmt::format("{}. The script's earlier writes could not be undone", why);
     }
@@ -207,7 +211,7 @@ static std::string unknown_in_script(std::string_view name) {
 
 void ScriptRun::run_command(std::span<const std::string_view> words, int protocol, Buffer& reply) {
     ReplyWriter writer(reply, protocol);
-    if (runs_again_) return writer.error(kRunsAgain);
+    if (runs_again_ || has_guessed_enough()) return writer.error(kRunsAgain);
     const CommandSpec* const spec = find_spec(node_, words);
     if (spec == nullptr) return writer.error(unknown_in_script(words[0]));
     if (const std::string why = refusal_of(*spec, words); !why.empty()) return writer.error(why);
@@ -262,10 +266,38 @@ void ScriptRun::take_keys(const CommandSpec& spec, Args words) {
 
 bool ScriptRun::try_take_keys(const CommandSpec& spec, Args words) {
     WorkerCore& worker = client_.worker;
+    if (worker.workspace_run != nullptr) return true;
     if (is_optimistic() && !try_lock_inner_command(worker, spec, words) && !lock_scripts_or_retry())
         return false;
     take_keys(spec, words);
+    if (node_.cluster != nullptr && node_.cluster->has_lock_tables() && meets_locked_key(spec, words)) {
+        runs_again_ = can_take_back_script(worker);
+        throw KeyRefused{"ERR A transaction has locked a key that the script doesn't declare"};
+    }
     return !is_optimistic() || record_inner_command(worker, client_, spec, words) || lock_scripts_or_retry();
+}
+
+bool ScriptRun::meets_locked_key(const CommandSpec& spec, Args words) const {
+    const RunningCommand& run = client_.worker.run;
+    std::vector<KeyPosition> positions;
+    if (!find_keys(spec, words, positions)) return false;
+    for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
+        for (const KeyPosition& position : positions) {
+            const CellName name = run.databases.name_of(db, words[static_cast<size_t>(position.index)]);
+            if (is_locked_cell(run, name.view(), spec.key_pattern != nullptr)) return true;
+        }
+    }
+    return false;
+}
+
+bool ScriptRun::has_guessed_enough() const {
+    WorkspaceRun* const run = client_.worker.workspace_run;
+    return run != nullptr && run->workspace.has_guessed_enough();
+}
+
+std::optional<uint64_t> ScriptRun::random_seed() {
+    // The thread's generator is seeded alike for each run in a workspace.
+    return client_.worker.workspace_run != nullptr ? std::optional(thread_rng().next()) : std::nullopt;
 }
 
 bool ScriptRun::is_optimistic() const {
@@ -291,7 +323,7 @@ int64_t ScriptRun::duration_ms() const {
 
 const char* ScriptRun::look_around() {
     if (is_killed()) return kKilled;
-    if (runs_again_) return kRunsAgain;
+    if (runs_again_ || has_guessed_enough()) return kRunsAgain;
     if (busy_threshold_ms_ < 0) busy_threshold_ms_ = std::stoll(node_.config.text("busy-reply-threshold"));
     const bool is_slow = duration_ms() >= busy_threshold_ms_;
     // SCRIPT KILL and the BUSY error know only the script that has the lock.
@@ -330,6 +362,10 @@ void ScriptRun::leave() {
 }
 
 void ScriptRun::log(int level, std::string_view text) {
+    if (WorkspaceRun* const run = client_.worker.workspace_run) {
+        run->workspace.add_changed_bytes(sizeof(std::string) + text.size());
+        return void(run->result.log_lines.emplace_back(level, text));
+    }
     if (!runs_again_ && is_optimistic()) lock_scripts_or_retry();  // a line can't be taken back
     if (!runs_again_) log_of_script(level, text);
 }

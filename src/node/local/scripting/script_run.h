@@ -34,6 +34,7 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     std::optional<bool> may_run(std::span<const std::string_view> words) override;
     const char* look_around() override;
     void log(int level, std::string_view text) override;
+    std::optional<uint64_t> random_seed() override;
 
     // ---- any thread, while it's known to run
     const Terms& terms() const override { return terms_; }
@@ -62,6 +63,9 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     std::string_view refusal_for_level(const CommandSpec& spec, Args words) const;
     /// The error for a command on keys that another node coordinates. It starts the switch, if it may.
     std::string refuse_other_slots(std::string_view why);
+    /// True if a transaction has locked a key of the command. Its shards must be locked.
+    bool meets_locked_key(const CommandSpec& spec, Args words) const;
+    bool has_guessed_enough() const;
     void take_keys(const CommandSpec& spec, Args words);
     /// Calls take_keys(). Returns false if an optimistic script can't run the command.
     bool try_take_keys(const CommandSpec& spec, Args words);

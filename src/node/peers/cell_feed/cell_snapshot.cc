@@ -60,6 +60,7 @@ void CellSnapshot::collect(std::string_view name, std::string_view cell, std::ve
 }
 
 void CellSnapshot::write(const Found& key) {
+    if (is_lock_table(key.name)) return;
     const CellView cell = CellView::of_valid(key.cell);
     auto dumped = dump_cell(cell, key.pages, terms_.compress);
     if (!dumped) {

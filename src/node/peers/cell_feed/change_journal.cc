@@ -1,5 +1,6 @@
 #include "node/peers/cell_feed/change_journal.h"
 
+#include "cluster/wire/cell_name.h"
 #include "keyspace/page_snapshots.h"
 #include "repl/paged/paged_cell.h"
 #include "repl/versions/varint.h"
@@ -19,7 +20,7 @@ void require_whole_value(ChangedCell& entry) {
 }  // namespace
 
 void ChangeJournal::on_change(const KeyRef& key, std::string_view before, std::string_view after) {
-    if (has_overflowed()) return;
+    if (has_overflowed() || is_lock_table(key.bytes)) return;
     Shard& shard = shards_[key.shard()];
     const auto [place, is_new] = shard.cells.try_emplace(std::string(key.bytes));
     ChangedCell& entry = place->second;

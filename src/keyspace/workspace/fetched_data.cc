@@ -1,0 +1,126 @@
+#include "keyspace/workspace/fetched_data.h"
+
+#include <utility>
+
+#include "cluster/wire/slots.h"
+#include "engine/format/pages.h"
+#include "repl/cell/cell.h"
+
+namespace torc {
+namespace {
+
+/// The coordinator may have to read them from disk, under the shard's lock.
+constexpr size_t kMaxPagesPerStep = 512;
+/// For the containers here and in the workspace.
+constexpr size_t kBytesPerFetchedKey = 512;
+
+}  // namespace
+
+FetchedData::WantedKey& FetchedData::want(std::string_view name) {
+    const auto [wanted, is_new] = wants_[shard_of(key_slot(name))].keys.try_emplace(std::string(name));
+    wanted_count_ += is_new ? 1 : 0;
+    return wanted->second;
+}
+
+const FetchedData::Key* FetchedData::find_or_want(std::string_view name) {
+    if (const auto found = keys_.find(name); found != keys_.end()) return &found->second;
+    want(name).wants_cell = true;
+    return nullptr;
+}
+
+const ShardListing* FetchedData::find_or_want(ShardId shard, const ListingRequest& request) {
+    if (const auto found = listings_.find({shard, request}); found != listings_.end()) return &found->second;
+    wanted_count_ += wants_[shard].listings.insert(request).second ? 1 : 0;
+    return nullptr;
+}
+
+void FetchedData::want_page(std::string_view name, uint32_t page) {
+    WantedKey& wanted = want(name);
+    wanted.wants_cell = true;  // its head shows whether the pages belong to the same copy
+    wanted_count_ += wanted.pages.insert(page).second ? 1 : 0;
+}
+
+void FetchedData::want_unchanged(std::string_view name, const KeyVersion& version) {
+    want(name).expected = version;
+}
+
+std::optional<std::string_view> FetchedData::first_wanted_key() const {
+    for (const auto& [shard, wants] : wants_)
+        if (!wants.keys.empty()) return wants.keys.begin()->first;
+    return std::nullopt;
+}
+
+std::vector<ShardStep> FetchedData::take_steps(StepKind kind) {
+    std::vector<ShardStep> steps;
+    wanted_count_ = 0;
+    for (auto& [shard, wants] : std::exchange(wants_, {})) {
+        ShardStep& step = steps.emplace_back(kind, shard);
+        step.listings.assign(wants.listings.begin(), wants.listings.end());
+        size_t room = kMaxPagesPerStep;
+        for (auto& [name, wanted] : wants.keys) {
+            StepKey key{name, wanted.wants_cell, {}, std::exchange(wanted.expected, std::nullopt)};
+            for (; room != 0 && !wanted.pages.empty(); --room)
+                key.pages.push_back(wanted.pages.extract(wanted.pages.begin()).value());
+            if (!wanted.pages.empty()) want(name) = std::move(wanted);
+            step.keys.push_back(std::move(key));
+        }
+    }
+    return steps;
+}
+
+bool FetchedData::add(const ShardStep& step, StepReply reply) {
+    if (reply.cells.size() != step.keys.size() || reply.listings.size() != step.listings.size()) return false;
+    for (size_t i = 0; i < step.keys.size(); ++i) {
+        if (!step.keys[i].wants_cell)
+            watched_.try_emplace(step.keys[i].name, reply.cells[i].version);
+        else if (!add_cell(step.keys[i].name, std::move(reply.cells[i]), reply.least_sequence))
+            return false;
+    }
+    for (size_t i = 0; i < step.listings.size(); ++i) {
+        for (const KeyInListing& listed : reply.listings[i].keys) bytes_ += sizeof listed + listed.key.size();
+        listings_.try_emplace({step.shard, step.listings[i]}, std::move(reply.listings[i]));
+    }
+    return true;
+}
+
+bool FetchedData::add_cell(const std::string& name, FetchedCell fetched, uint64_t least_sequence) {
+    if (!fetched.cell.empty() && !CellView::parse(fetched.cell)) return false;
+    const auto [place, is_new] = keys_.try_emplace(name);
+    Key& key = place->second;
+    if (is_new) {
+        bytes_ += kBytesPerFetchedKey + name.size() + fetched.cell.size();
+        key = {fetched.version, std::move(fetched.cell)};
+    } else if (key.cell != fetched.cell) {
+        return false;
+    }
+    key.least_sequence = least_sequence;
+    ++key.rounds;
+    for (FetchedPage& page : fetched.pages) {
+        bytes_ += sizeof page + (page.bytes ? page.bytes->size() : 0);
+        key.pages.try_emplace(page.number, std::move(page.bytes));
+    }
+    return true;
+}
+
+std::vector<ShardStep> FetchedData::validation_steps() const {
+    std::vector<StepKey> keys;
+    keys.reserve(keys_.size() + watched_.size());
+    for (const auto& [name, key] : keys_) keys.push_back({.name = name, .expected = key.version});
+    for (const auto& [name, version] : watched_) keys.push_back({.name = name, .expected = version});
+    return steps_by_shard(StepKind::validate, std::move(keys));
+}
+
+std::vector<ShardStep> steps_by_shard(StepKind kind, std::vector<StepKey> keys) {
+    std::map<ShardId, std::vector<StepKey>> by_shard;
+    for (StepKey& key : keys) {
+        const ShardId shard = shard_of(key_slot(key.name));
+        by_shard[shard].push_back(std::move(key));
+    }
+    std::vector<ShardStep> steps;
+    steps.reserve(by_shard.size());
+    for (auto& [shard, of_shard] : by_shard)
+        steps.push_back({.kind = kind, .shard = shard, .keys = std::move(of_shard)});
+    return steps;
+}
+
+}  // namespace torc

@@ -1,0 +1,71 @@
+// The cells, pages and key names that one attempt of a transaction has fetched from their coordinators, and
+// those that it still wants. A lookup that misses adds to the wants.
+//
+// Thread rule: the executor's thread. Results stay valid for the object's life.
+#pragma once
+
+#include <map>
+#include <set>
+#include <unordered_map>
+
+#include "transaction/step.h"
+
+namespace torc {
+
+class FetchedData {
+  public:
+    struct Key {
+        KeyVersion version;
+        std::string cell;
+        std::unordered_map<uint32_t, std::optional<std::string>> pages = {};
+        uint32_t rounds = 0;  // in which it or its pages were fetched
+        uint64_t least_sequence = 0;
+    };
+
+    /// These two return null for what hasn't been fetched.
+    const Key* find_or_want(std::string_view name);
+    const ShardListing* find_or_want(ShardId shard, const ListingRequest& request);
+    void want_page(std::string_view name, uint32_t page);
+    /// Makes the key's fetch fail with `changed` unless it has this version.
+    void want_unchanged(std::string_view name, const KeyVersion& version);
+
+    size_t wanted() const { return wanted_count_; }
+    /// Some wanted key; nothing if only listings are wanted.
+    std::optional<std::string_view> first_wanted_key() const;
+    /// Returns a step for each shard with wants, in ascending order. Pages beyond a step's share stay wanted.
+    std::vector<ShardStep> take_steps(StepKind kind);
+    /// Returns false if the reply is malformed, or a key isn't the one that was fetched before.
+    [[nodiscard]] bool add(const ShardStep& step, StepReply reply);
+
+    /// The steps that check that no fetched key has changed.
+    std::vector<ShardStep> validation_steps() const;
+
+    const std::map<std::string, Key, std::less<>>& keys() const { return keys_; }
+    size_t listings() const { return listings_.size(); }
+    size_t bytes() const { return bytes_; }
+
+  private:
+    struct WantedKey {
+        bool wants_cell = false;
+        std::set<uint32_t> pages;
+        std::optional<KeyVersion> expected;
+    };
+    struct Wants {
+        std::map<std::string, WantedKey, std::less<>> keys;
+        std::set<ListingRequest> listings;
+    };
+
+    WantedKey& want(std::string_view name);
+    bool add_cell(const std::string& name, FetchedCell fetched, uint64_t least_sequence);
+
+    std::map<std::string, Key, std::less<>> keys_;
+    std::map<std::string, KeyVersion> watched_;  // checked, but not fetched
+    std::map<std::pair<ShardId, ListingRequest>, ShardListing> listings_;
+    std::map<ShardId, Wants> wants_;
+    size_t wanted_count_ = 0, bytes_ = 0;
+};
+
+/// Returns one step for each shard of these keys, in ascending order.
+std::vector<ShardStep> steps_by_shard(StepKind kind, std::vector<StepKey> keys);
+
+}  // namespace torc

@@ -1,0 +1,148 @@
+#include "keyspace/workspace/key_changes.h"
+
+#include "base/check.h"
+#include "cluster/wire/wire.h"
+#include "commands/acl/access_rules.h"
+#include "commands/command_table.h"
+#include "commands/keys/collection_payload.h"
+#include "commands/large_values.h"
+#include "engine/format/pages.h"
+#include "keyspace/key_refused.h"
+#include "keyspace/page_overlay.h"
+
+namespace torc {
+namespace {
+
+void append_key_command(Workspace& workspace, Workspace::Key& key, Args words) {
+    WireWriter out;
+    out.varint(words.size());
+    for (const std::string_view word : words) out.string(word);
+    key.commands += out.bytes();
+    workspace.add_changed_bytes(out.size());
+}
+
+std::optional<std::string_view> only_key_of(const CommandSpec& spec, Args words) {
+    std::vector<KeyPosition> positions;
+    if (!find_keys(spec, words, positions) || positions.size() != 1) return std::nullopt;
+    return words[static_cast<size_t>(positions.front().index)];
+}
+
+class RestatingFeed final : public ReplicaFeed {
+  public:
+    RestatingFeed(Workspace& workspace, const CommandThatRan& ran) : ReplicaFeed(ran), workspace_(workspace) {
+        using enum KeyChange::What;
+        for (const KeyChange& change : std::span(workspace.news().changes).subspan(workspace.news().settled))
+            if (change.what == added || change.what == changed || change.what == removed)
+                changes_.push_back(&change);
+    }
+
+    std::span<const KeyChange* const> changes() const override { return changes_; }
+    std::span<const std::string> dropped_fields() const override { return {}; }
+    std::span<const std::vector<std::string>> notes() const override {
+        return workspace_.news().for_replicas;
+    }
+
+    void send_words(Args words) override {
+        const CommandSpec* const spec = row_of_change(words);
+        const auto key = spec != nullptr ? only_key_of(*spec, words) : std::nullopt;
+        if (!key) return send_values();
+        Workspace::Key& entry = entry_of(static_cast<DbId>(ran().keys.db()), *key);
+        if (!entry.is_replaced) append_key_command(workspace_, entry, words);
+    }
+    void send_to_torc(Args words) override { send_words(words); }
+    void send_field_expiry(std::initializer_list<std::string_view> words) override { send(words); }
+    void send_values() override {
+        for (const KeyChange* const change : changes_) entry_of(change->db, change->key).is_replaced = true;
+    }
+
+  private:
+    Workspace::Key& entry_of(DbId db, std::string_view key) {
+        return workspace_.key(workspace_.terms().ring.state().databases.name_of(db, key).view());
+    }
+
+    Workspace& workspace_;
+    std::vector<const KeyChange*> changes_;
+};
+
+void restate_as_value(Workspace& workspace, std::string_view name, Workspace::Key& entry) try {
+    entry.commands.clear();
+    const auto send = [&](std::initializer_list<std::string_view> words) {
+        append_key_command(workspace, entry, {words.begin(), words.size()});
+    };
+    const auto [db, key] = workspace.terms().ring.state().databases.key_of(name);
+    Keyspace& keys = workspace.database(db);
+    const std::optional<Value> value = keys.peek(key);
+    if (!value) return send({"del", key});
+    const bool expires = value->expire_at_ms != kNoExpiry;
+    const std::string at_ms = expires ? std::to_string(value->expire_at_ms) : "0";
+    if (value->type == ValueType::string)
+        return expires ? send({"set", key, value->bytes, "pxat", at_ms}) : send({"set", key, value->bytes});
+    PageSet* const pages = named_pages(keys, key, value->bytes);
+    send({"del", key});  // RESTORE would refuse to replace a key that MIGRATE is moving
+    send({"restore", key, at_ms, dump_value(*value, pages, workspace.terms().now_ms, false), "absttl"});
+} catch (const PageIsDamaged&) {
+    workspace.refusal = kUnreadableKey;
+}
+
+void want_replaced_values(Workspace& workspace) {
+    for (const auto& [shard, keys] : workspace.keys())
+        for (const auto& [name, key] : keys)
+            if (const auto owner = key.is_replaced && key.value
+                                       ? page_owner(key.value->type, key.value->bytes)
+                                       : std::nullopt)
+                workspace.pages(owner->collection).fetch_all();
+}
+
+}  // namespace
+
+const CommandSpec* row_of_change(Args words) {
+    const CommandSpec* spec = words.size() < 2 ? nullptr : CommandTable::instance().find(words[0]);
+    if (spec != nullptr && !spec->subcommands.empty()) spec = CommandTable::find_subcommand(*spec, words[1]);
+    return spec != nullptr && arity_fits(*spec, words.size()) ? spec : nullptr;
+}
+
+void restate_command(Workspace& workspace, const CommandThatRan& ran) {
+    RestatingFeed feed(workspace, ran);
+    if (feed.changes().empty()) return;
+    if (ran.spec.restate != nullptr) return ran.spec.restate(feed);
+    if ((ran.spec.flags & (kOtherDb | kTakesPayload)) != 0) return feed.send_values();
+    const std::string name = full_command_name(ran.spec);  // the client may know it by another
+    feed.send_with_rest({std::string_view(name).substr(0, name.find('|'))}, 1);
+}
+
+CommitRecord changes_of(Workspace& workspace, bool wakes) {
+    want_replaced_values(workspace);
+    CommitRecord record;
+    if (!workspace.is_complete() || !workspace.refusal.empty()) return record;
+    for (auto& [shard, keys] : workspace.keys()) {
+        std::vector<std::string> names;
+        WireWriter out;
+        out.i64(workspace.terms().now_ms);
+        out.u8(wakes ? 1 : 0);
+        for (auto& [name, key] : keys) {
+            if (!key.is_changed || workspace.is_too_large()) continue;
+            if (key.is_replaced) restate_as_value(workspace, name, key);
+            names.push_back(name);
+            out.u64(key.base != nullptr ? key.base->version.digest : 0);
+            out.string(std::exchange(key.commands, {}));
+        }
+        if (!names.empty()) record.push_back({shard, std::move(names), out.take()});
+    }
+    return record;
+}
+
+std::optional<DecodedChanges> decode_changes(std::string_view payload, size_t keys) {
+    WireReader in(payload);
+    DecodedChanges changes{in.i64(), in.flag()};
+    while (changes.keys.size() < keys && in.ok()) {
+        DecodedChanges::OfKey& key = changes.keys.emplace_back(in.u64());
+        WireReader commands(in.string(in.left()));
+        while (commands.ok() && commands.left() != 0)
+            for (std::string_view& word : key.commands.emplace_back(commands.varint(commands.left())))
+                word = commands.string(commands.left());
+        if (!commands.ok()) in.fail();
+    }
+    return in.finish(std::move(changes));
+}
+
+}  // namespace torc

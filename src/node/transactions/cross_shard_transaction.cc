@@ -1,0 +1,389 @@
+#include "node/transactions/cross_shard_transaction.h"
+
+#include "cluster/ring/cell_levels.h"
+#include "commands/blocking.h"
+#include "commands/db_argument.h"
+#include "keyspace/cluster_state/transaction_state.h"
+#include "keyspace/key_refused.h"
+#include "keyspace/workspace/key_changes.h"
+#include "node/linearizable/leader/linearizable_client.h"
+#include "node/local/core/command_databases.h"
+#include "node/local/dispatch/reserved_keys.h"
+#include "node/local/dispatch/script_retry.h"
+#include "node/transactions/transaction_reply.h"
+
+namespace torc {
+namespace {
+
+constexpr unsigned kLockFreeTries = 2;
+
+constexpr std::string_view kShardIsUnavailable =
+    "NOREPLICAS too few replicas of one of the command's keys answered; the command was not applied";
+constexpr std::string_view kTooManyConflicts =
+    "TRYAGAIN other transactions have kept the command's keys locked for too long; the command was not "
+    "applied";
+constexpr std::string_view kWorkspaceIsFull =
+    "ERR a command on several slots can't read or write more than 1 GB; the command was not applied";
+constexpr std::string_view kTooManyRounds =
+    "ERR a script on several slots can't follow more than 5000 keys one by one; the command was not applied";
+
+/// A script could loop for ever on keys that never had these values together.
+bool needs_locks(const CommandSpec& spec) {
+    return (spec.flags & (kWrite | kPublishes)) != 0 || runs_lua(spec) || walks_keys(spec) ||
+           is_irreversible(spec);
+}
+
+/// WAIT asks the nodes and groups of the connection's last write. The steps note their nodes themselves.
+void note_last_write(ClientCore& client, const CommitRecord& record, bool is_linearizable) {
+    if (record.empty() || client.feeder != nullptr) return;
+    client.cluster.writes = nullptr;
+    client.cluster.wrote_at.clear();
+    if (client.cluster.linearizable != nullptr) client.cluster.linearizable->wrote_in.clear();
+    if (!is_linearizable) return;
+    LinearizableClient& state = linearizable_state(client);
+    state.wrote_leaderless_keys = false;
+    for (const ShardChanges& changes : record) state.wrote_in.push_back(changes.shard);
+}
+
+}  // namespace
+
+CrossShardTransaction::CrossShardTransaction(ExecutorParts& parts, const RouteInput& in, Consistency level)
+    : parts_(parts),
+      client_(in.client),
+      spec_(in.spec()),
+      level_(level),
+      port_(parts.sender.port(level, &in.client)),
+      watched_(runs_queue(spec_) ? in.client.cluster.watch.keys : nullptr),
+      age_{parts.worker.now_ms, parts.worker.rng.next()},
+      lock_free_tries_(
+          may_wait_for_elements(spec_) || !holds_for_any(client_, spec_, needs_locks) ? kLockFreeTries : 0),
+      began_ms_(port_->now_ms()) {
+    parts_.transactions[client_.state->id] = this;
+    ++parts_.peers.cluster.transactions->counters.running;
+}
+
+CrossShardTransaction::~CrossShardTransaction() {
+    if (try_.attempt != nullptr) try_.attempt->abort();
+    parts_.transactions.erase(client_.state->id);
+    --parts_.peers.cluster.transactions->counters.running;
+}
+
+template <class Handle>
+auto CrossShardTransaction::while_alive(Handle handle) {
+    return [weak = weak_from_this(), handle](auto&&... results) {
+        if (const auto self = weak.lock()) handle(std::forward<decltype(results)>(results)...);
+    };
+}
+
+/// Any phase but these two ends the attempt.
+void CrossShardTransaction::enter(Phase phase) {
+    phase_ = phase;
+    if (phase != Phase::awaiting_steps && phase != Phase::runnable && try_.attempt != nullptr)
+        std::exchange(try_.attempt, nullptr)->abort();
+    if (phase != Phase::awaiting_steps) client_.handle->wake();
+}
+
+Outcome CrossShardTransaction::resume(const Prepared& command) {
+    if (parts_.worker.scripting != nullptr) {  // a slow script has the worker's state
+        client_.pause = Pause::client_pause;
+        return Outcome::again;
+    }
+    const Args args = blocked_ ? blocked_->args() : words_of(parts_.worker, command);
+    if (phase_ == Phase::blocked && is_due()) wake_up();
+    if (phase_ == Phase::starting) start(args);
+    if (phase_ == Phase::runnable && !run(args)) return Outcome::again;
+    if (phase_ == Phase::finished) return reply(command);
+    client_.pause = Pause::retry;
+    return Outcome::again;
+}
+
+void CrossShardTransaction::on_timer() {
+    constexpr int64_t kSlowMs = 500;
+    if (phase_ == Phase::starting || (phase_ == Phase::blocked && is_due())) client_.handle->wake();
+    // The node that has forwarded the command must wait for it, and not time out.
+    if (client_.cluster.request.deadline_ms != 0 && port_->now_ms() - began_ms_ > kSlowMs)
+        parts_.peers.cluster.loops.note_backlog();
+}
+
+int64_t CrossShardTransaction::patience_ms() const {
+    constexpr int64_t kElectionsMs = 10'000;
+    return try_.is_linearizable.value_or(false) ? kElectionsMs : 2 * parts_.peers.clock.request_timeout_ms();
+}
+
+// ---- an attempt
+
+void CrossShardTransaction::start(Args args) {
+    if (!parts_.are_available()) {  // the router decides again
+        if (const Unblock how = client_.state->block_status.end(); how != Unblock::none)
+            return finish_with(client_.unblocked_reply(how));
+        client_.cluster.command.transaction = nullptr;
+        return client_.handle->wake();
+    }
+    const bool is_switching = parts_.peers.plans.ring().state().is_switching();
+    if (is_switching || parts_.attempts() >= ExecutorParts::kMaxAttempts) {
+        if (port_->now_ms() - began_ms_ > kMaxConflictMs)
+            refuse(is_switching ? kKeyIsSwitching
+                                : "TRYAGAIN too many transactions on several slots are running");
+        return;
+    }
+    const Try earlier = std::exchange(try_, {});
+    try_.ring = parts_.peers.plans.topology().ring;
+    repeated_.begin_attempt();
+    want_first_keys(args, earlier.fetched);
+    try_.fetched.wanted() != 0 ? fetch() : void(phase_ = Phase::runnable);
+}
+
+void CrossShardTransaction::want_first_keys(Args args, const FetchedData& earlier) {
+    const DatabaseNumbers& databases = try_.ring->state().databases;
+    const auto want = [&](std::string_view name) {
+        (void)try_.fetched.find_or_want(name);
+        if (const auto known = earlier.keys().find(name); known != earlier.keys().end())
+            for (const auto& [page, bytes] : known->second.pages) try_.fetched.want_page(name, page);
+    };
+    const auto want_declared = [&](const CommandSpec& spec, Args words) {
+        for (const KeyPosition& key : parts_.rules.key_positions(spec, words))
+            want(
+                databases.name_of(selected_db(*client_.state), words[static_cast<size_t>(key.index)]).view());
+    };
+    if (lock_free_tries_ == 0 && !used_keys_.empty())
+        std::ranges::for_each(used_keys_, want);
+    else
+        want_declared(spec_, args);
+    for (const QueuedCommand& queued : client_.state->queue) {
+        if (selects_database(*queued.spec)) break;  // the first run finds the others
+        want_declared(*queued.spec, std::vector<std::string_view>(queued.words.begin(), queued.words.end()));
+    }
+    if (watched_ != nullptr)
+        for (const auto& [key, version] : watched_->versions)
+            try_.fetched.want_unchanged(databases.name_of(key.first, key.second).view(), version);
+    if (!contested_) return;
+    for (const StepKey& key : contested_->keys) want(key.name);
+    for (const ListingRequest& request : contested_->listings)
+        (void)try_.fetched.find_or_want(contested_->shard, request);
+}
+
+void CrossShardTransaction::fetch() {
+    if (try_.attempt == nullptr) {
+        const auto key = try_.fetched.first_wanted_key();
+        try_.is_linearizable =
+            key ? is_linearizable_cell(*try_.ring, *key) : has_only_linearizable_cells(*try_.ring);
+        RunningAttempts& running = parts_.peers.cluster.transactions->running;
+        const AttemptId id{parts_.peers.cluster.self, running.next_number()};
+        try_.attempt = std::make_shared<TransactionAttempt>(
+            port_, TransactionAttempt::Terms{id, age_, *try_.is_linearizable, patience_ms(),
+                                             running.add(id.number, [mark = parts_.attempt_mark] {})});
+    }
+    std::vector<ShardStep> steps =
+        try_.fetched.take_steps(lock_free_tries_ != 0 ? StepKind::read : StepKind::lock);
+    if (yields_to_waiters())
+        for (ShardStep& step : steps) step.yields_to_waiters = true;
+    if (const std::optional<ShardStep> first = std::exchange(contested_, std::nullopt))
+        std::ranges::stable_partition(steps,
+                                      [&](const ShardStep& step) { return step.shard == first->shard; });
+    send_round(std::move(steps), Phase::runnable);
+}
+
+void CrossShardTransaction::send_round(std::vector<ShardStep> steps, Phase next) {
+    const Consistency level = try_.is_linearizable.value_or(false) ? Consistency::quorum : level_;
+    if (!std::ranges::all_of(steps,
+                             [&](const ShardStep& step) { return parts_.has_quorum(step.shard, level); }))
+        return refuse(kShardIsUnavailable);
+    const auto on_fetched = [this](const ShardStep& step, StepReply reply) {
+        if (!reply.text.empty()) try_.lack_of_room[step.shard] = reply.text;
+        if (step.kind != StepKind::validate) try_.is_stale |= !try_.fetched.add(step, std::move(reply));
+        if (try_.fetched.bytes() > Workspace::kMaxBytes) refuse(kWorkspaceIsFull);
+    };
+    const auto on_end = [this, next](std::optional<TransactionAttempt::Failure> failure) {
+        if (failure) return on_failure(std::move(*failure));
+        if (try_.is_stale) return retry_after_conflict();
+        if (next == Phase::finished) publish_result(parts_.worker, *result_);
+        try_.fetched.wanted() != 0 ? fetch() : enter(next);
+    };
+    enter(Phase::awaiting_steps);
+    try_.attempt->fetch(std::move(steps), while_alive(on_fetched), while_alive(on_end));
+}
+
+/// Returns false if the client is parked.
+bool CrossShardTransaction::run(Args args) {
+    WorkerCore& worker = parts_.worker;
+    if (try_.runs == 0) {
+        try_.time_ms = worker.now_ms;
+        try_.seed = worker.rng.next();
+    }
+    Workspace workspace(try_.fetched,
+                        {*try_.ring, try_.is_linearizable, worker.keyspaces[0]->databases(), try_.time_ms,
+                         try_.seed, try_.runs},
+                        worker.run.news);
+    worker.has_no_room =
+        std::ranges::any_of(try_.lack_of_room, [](const auto& lack) { return lack.second == kOutOfMemory; });
+    if (blocked_) blocked_->hide_other_types(workspace, selected_db(*client_.state));
+    WorkspaceRun once{workspace, repeated_, *result_};
+    if (!run_in_workspace(once, client_, spec_, args)) return false;
+    CommitRecord record = changes_of(workspace, result_->block.kind == Block::Kind::none);
+    if (may_wait_for_elements(spec_)) used_keys_ = workspace.key_names();
+
+    if (!workspace.is_complete())
+        ++try_.runs < kMaxRuns ? fetch() : refuse(kTooManyRounds);
+    else if (workspace.is_too_large() || !workspace.refusal.empty())
+        refuse(workspace.is_too_large() ? kWorkspaceIsFull : workspace.refusal);
+    else
+        conclude(args, std::move(record));
+    return true;
+}
+
+void CrossShardTransaction::conclude(Args args, CommitRecord record) {
+    const RingState& ring = parts_.peers.plans.ring().state();
+    if (ring.next_swap || ring.databases != try_.ring->state().databases) return retry_after_conflict();
+    if (!record.empty() && lock_free_tries_ != 0) {
+        lock_free_tries_ = 0;
+        return enter(Phase::starting);
+    }
+    if (const std::string why = refusal_of(args, record); !why.empty()) return refuse(why);
+    if (result_->block.kind != Block::Kind::none) {
+        if (!blocked_) blocked_.emplace(parts_, client_, spec_, args, result_->block);
+        blocked_->run_again_at(again_ms(result_->block));
+        if (record.empty()) return enqueue(false);
+    }
+    if (try_.attempt != nullptr && try_.attempt->has_locks()) return commit(std::move(record));
+    if (try_.attempt != nullptr) return send_round(try_.fetched.validation_steps(), Phase::finished);
+    publish_result(parts_.worker, *result_);
+    enter(Phase::finished);
+}
+
+std::string CrossShardTransaction::refusal_of(Args args, const CommitRecord& record) const {
+    const RequestOptions& request = client_.cluster.request;
+    if (request.deadline_ms != 0 && parts_.peers.is_too_late(request.source, request.deadline_ms))
+        return std::string(kTooManyConflicts);  // invariant 3
+    if (blocked_ && result_->block.kind == Block::Kind::none)
+        if (const auto error = parts_.rules.check_again(*client_.state, spec_, args))
+            return std::string(*error);
+    for (const ShardChanges& changes : record) {
+        const auto lack = try_.lack_of_room.find(changes.shard);
+        if (lack == try_.lack_of_room.end()) continue;
+        // A script has judged the lack of memory for each of its commands.
+        const bool needs_room =
+            lack->second == kOutOfMemory
+                ? holds_for_any(client_, spec_,
+                                [](const CommandSpec& row) { return (row.flags & kDenyOom) != 0; })
+                : data_added(*client_.state, spec_, args) != 0 || holds_for_any(client_, spec_, runs_lua);
+        if (needs_room) return lack->second;
+    }
+    return {};
+}
+
+void CrossShardTransaction::commit(CommitRecord record) {
+    note_last_write(client_, record, try_.is_linearizable.value_or(false));
+    enter(Phase::awaiting_steps);
+    const auto then = while_alive([this](CommitOutcome outcome) { on_commit(outcome); });
+    try_.attempt->commit(std::move(record),
+                         [&worker = parts_.worker, result = result_, then](CommitOutcome outcome) {
+                             if (outcome == CommitOutcome::committed) publish_result(worker, *result);
+                             then(outcome);
+                         });
+}
+
+void CrossShardTransaction::on_commit(CommitOutcome outcome) {
+    const bool blocks = result_->block.kind != Block::Kind::none;
+    if (outcome == CommitOutcome::committed) return blocks ? enqueue(true) : enter(Phase::finished);
+    if (outcome == CommitOutcome::aborted || blocks) return retry_after_error({});
+    ClusterCounters::add(parts_.peers.cluster.counters.in_doubt);
+    finish_with("-INDOUBT the command may have been applied (a node failed while it was committed)\r\n");
+}
+
+// ---- its end
+
+void CrossShardTransaction::on_failure(TransactionAttempt::Failure failure) {
+    const StepStatus status = failure.reply.status;
+    if (status == StepStatus::changed && failure.step.kind != StepKind::validate)
+        return finish_with(client_.unblocked_reply(Unblock::timeout));  // a watched key has changed
+    if (status != StepStatus::changed && status != StepStatus::conflict)
+        return retry_after_error(failure.reply.text);
+    if (failure.step.kind == StepKind::lock) contested_ = std::move(failure.step);
+    retry_after_conflict();
+}
+
+void CrossShardTransaction::retry_after_conflict() {
+    if (port_->now_ms() - began_ms_ > kMaxConflictMs) return refuse(kTooManyConflicts);
+    ++parts_.peers.cluster.transactions->counters.retries;
+    if (lock_free_tries_ != 0) --lock_free_tries_;
+    enter(Phase::starting);
+}
+
+void CrossShardTransaction::retry_after_error(std::string_view error) {
+    if (!failing_since_ms_) failing_since_ms_ = port_->now_ms();
+    if (error.starts_with("BUSY") || port_->now_ms() - *failing_since_ms_ >= patience_ms())
+        return refuse(error.empty() || error.starts_with("INDOUBT") ? kShardIsUnavailable : error);
+    ++parts_.peers.cluster.transactions->counters.retries;
+    port_->after_pause(while_alive([this] { enter(Phase::starting); }));
+}
+
+void CrossShardTransaction::finish_with(std::string_view reply) {
+    *result_ = {};
+    result_->reply = reply;
+    result_->db = client_.state->db.load();
+    enter(Phase::finished);
+}
+
+void CrossShardTransaction::refuse(std::string_view error) {
+    refusal_ = error;
+    enter(Phase::finished);
+}
+
+Outcome CrossShardTransaction::reply(const Prepared& command) {
+    TransactionCounters& counters = parts_.peers.cluster.transactions->counters;
+    ++(refusal_.empty() && !result_->reply.starts_with("-INDOUBT") ? counters.committed : counters.failed);
+    client_.state->block_status.end();
+    if (client_.has_deferred_pushes) client_.handle->wake();
+    return refusal_.empty() ? reply_with_result(client_, command, *result_)
+                            : refuse_early(parts_.worker, client_, command, refusal_);
+}
+
+// ---- blocking
+
+/// A pop must not overtake the clients that a push has woken. On a busy queue, it yields only for so long.
+bool CrossShardTransaction::yields_to_waiters() const {
+    constexpr int64_t kMaxYieldMs = 1000;
+    return !blocked_ && port_->now_ms() - began_ms_ < kMaxYieldMs &&
+           holds_for_any(client_, spec_, may_take_elements);
+}
+
+/// No element may arrive unnoticed between the run and the queues. So the keys must still have the versions
+/// that the run saw. XREADGROUP has changed them itself, and instead runs again once it is in the queues.
+void CrossShardTransaction::enqueue(bool has_changed_keys) {
+    const auto sleep = [this] {
+        parts_.peers.runner.report_blocked(client_, {});
+        enter(Phase::blocked);
+    };
+    if (has_changed_keys && (blocked_->is_enqueued() || blocked_->has_timed_out())) return sleep();
+    std::vector<StepKey> keys;
+    for (const std::string& name : used_keys_) {
+        keys.push_back({name});
+        if (!has_changed_keys) keys.back().expected = try_.fetched.keys().at(name).version;
+    }
+    std::exchange(try_.attempt, nullptr)->abort();
+    enter(Phase::awaiting_steps);
+    const auto on_end = [this, sleep, has_changed_keys](bool is_enqueued) {
+        if (is_enqueued) return has_changed_keys ? enter(Phase::starting) : sleep();
+        lock_free_tries_ == 0 ? sleep()
+                              : retry_after_conflict();  // under locks, it has seen all keys empty at once
+    };
+    blocked_->enqueue(std::move(keys), try_.is_linearizable.value_or(false), while_alive(on_end));
+}
+
+bool CrossShardTransaction::is_due() const {
+    if (blocked_->has_timed_out() || client_.state->block_status.requested() != Unblock::none) return true;
+    // A connection that is about to be closed must take no element.
+    return !blocked_->is_enqueued() && parts_.peers.plans.topology().handover != HandoverStage::closing;
+}
+
+void CrossShardTransaction::wake_up() {
+    BlockStatus& status = client_.state->block_status;
+    if (!status.begin_retry() || blocked_->has_timed_out())
+        return finish_with(client_.unblocked_reply(status.requested()));
+    lock_free_tries_ = kLockFreeTries;
+    began_ms_ = port_->now_ms();
+    failing_since_ms_.reset();
+    phase_ = Phase::starting;
+}
+
+}  // namespace torc

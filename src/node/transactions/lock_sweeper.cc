@@ -1,0 +1,127 @@
+#include "node/transactions/lock_sweeper.h"
+
+#include "keyspace/cells/stored_locks.h"
+#include "keyspace/cluster_state/transaction_state.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kSweepIntervalMs = 100, kLockCheckIntervalMs = 200;
+/// An abort mark whose executor never answers is dropped after this.
+constexpr int64_t kAbortMarkLifeMs = 3'600'000;
+
+}  // namespace
+
+void LockSweeper::on_timer() {
+    const int64_t now_ms = peers_.clock.now_ms();
+    if ((suspects_.empty() && !peers_.cluster.has_lock_tables()) || now_ms < next_sweep_ms_ ||
+        peers_.local.is_loading())
+        return;
+    next_sweep_ms_ = now_ms + kSweepIntervalMs;
+    for (unsigned shard = worker_.index; shard < kShards; shard += worker_.count)
+        sweep(static_cast<ShardId>(shard));
+
+    for (auto at = suspects_.begin(); at != suspects_.end();) {
+        Suspect& one = at->second;
+        const bool is_gone = one.locked.empty() && one.leftovers.empty() && !one.is_being_checked;
+        if (is_gone) {
+            for (const ShardId shard : one.lapsed)
+                peers_.cluster.transactions->lapsed.set(shard, at->first, false);
+        } else if (now_ms >= one.next_check_ms && !std::exchange(one.is_being_checked, true)) {
+            sender_.ping(at->first, [this, id = at->first](StepSender::Ping answer) { on_ping(id, answer); });
+        }
+        at = is_gone ? suspects_.erase(at) : std::next(at);
+    }
+}
+
+void LockSweeper::sweep(ShardId shard) {
+    const bool has_tables = peers_.cluster.transactions->shards.tables(shard) != 0;
+    std::unique_lock guard(peers_.local.store().shard_lock(shard), std::defer_lock);
+    if (has_tables && !guard.try_lock()) return;
+    for (const AttemptId& id : std::exchange(found_[shard], {})) {
+        std::erase(suspects_.at(id).locked, shard);
+        std::erase(suspects_.at(id).leftovers, shard);
+    }
+    if (!has_tables || remote_coordinator_of(peers_.plans.plan(shard)) != 0) return;
+
+    for (const bool is_linearizable : {false, true}) {
+        const StoredLocks stored(*worker_.run.cells, shard, is_linearizable);
+        const bool is_sound = stored.read([&](const LockTable& table) {
+            for (const AttemptLock& lock : table.locks()) {
+                Suspect& one = suspect(found_[shard].emplace_back(lock.attempt), is_linearizable);
+                one.attempt.primary = lock.primary;
+                one.locked.push_back(shard);
+            }
+            for (const AttemptId& id : table.leftovers())
+                suspect(found_[shard].emplace_back(id), is_linearizable).leftovers.push_back(shard);
+        });
+        if (!is_sound) peers_.runner.check_pages(stored.name());
+    }
+}
+
+LockSweeper::Suspect& LockSweeper::suspect(const AttemptId& id, bool is_linearizable) {
+    const int64_t now_ms = peers_.clock.now_ms();
+    const Suspect fresh{.attempt = {id, is_linearizable},
+                        .running_at_ms = now_ms,
+                        .next_check_ms = now_ms + kLockCheckIntervalMs};
+    return suspects_.try_emplace(id, fresh).first->second;
+}
+
+void LockSweeper::on_ping(const AttemptId& id, StepSender::Ping answer) {
+    Suspect& one = suspects_.at(id);
+    if (answer == StepSender::Ping::running) {
+        one.running_at_ms = peers_.clock.now_ms();
+        return end_check(id, false);
+    }
+    const SharedStepPort port = sender_.port(Consistency::local_quorum);
+    if (!one.locked.empty()) {
+        return recover_attempt(port, one.attempt, one.locked, [this, id](bool has_succeeded) {
+            peers_.cluster.transactions->counters.recovered += has_succeeded ? 1 : 0;
+            end_check(id, !has_succeeded);
+        });
+    }
+    const bool is_needed = answer == StepSender::Ping::unanswered &&
+                           peers_.plans.topology().peer(id.node) != nullptr &&
+                           peers_.clock.now_ms() - one.running_at_ms < kAbortMarkLifeMs;
+    if (one.leftovers.empty() || is_needed) return end_check(id, false);
+    port->send(one.attempt.step(StepKind::forget, one.leftovers.front()),
+               [this, id](const StepReply&) { end_check(id, false); });
+}
+
+void LockSweeper::end_check(const AttemptId& id, bool has_failed) {
+    Suspect& one = suspects_.at(id);
+    one.is_being_checked = false;
+    one.next_check_ms = peers_.clock.now_ms() + kLockCheckIntervalMs;
+    const bool may_lapse = !one.attempt.is_linearizable;
+    // The margin allows for the clock of the node that has stamped the lock.
+    constexpr int64_t kMarginMs = 500;
+    if (has_failed && may_lapse &&
+        peers_.clock.now_ms() - one.running_at_ms >= LapsedLocks::kLapseMs + kMarginMs)
+        lapse(one);
+}
+
+void LockSweeper::lapse(Suspect& suspect) {
+    TransactionState& state = *peers_.cluster.transactions;
+    for (const ShardId shard : suspect.locked) {
+        if (std::ranges::count(suspect.lapsed, shard) != 0) continue;
+        suspect.lapsed.push_back(shard);
+        state.lapsed.set(shard, suspect.attempt.id, true);
+        state.shards.note_lapse(shard);
+    }
+}
+
+bool LockSweeper::finds_any_table() {
+    bool has_found = false;
+    for (ShardId shard = 0; shard < kShards && !has_found; ++shard) {
+        if (peers_.cluster.transactions->shards.tables(shard) == 0) continue;
+        const std::unique_lock guard(peers_.local.store().shard_lock(shard), std::try_to_lock);
+        if (!guard) return true;
+        for (const bool is_linearizable : {false, true})
+            (void)StoredLocks(*worker_.run.cells, shard, is_linearizable).read([&](const LockTable&) {
+                has_found = true;
+            });
+    }
+    return has_found;
+}
+
+}  // namespace torc

@@ -1,0 +1,127 @@
+#include "node/transactions/step_sender.h"
+
+#include "keyspace/cells/internal_commands.h"
+#include "keyspace/cells/step_commands.h"
+#include "transaction/step_codec.h"
+
+namespace torc {
+namespace {
+
+StepReply step_reply_of(std::string_view reply) {
+    if (const auto bytes = raw_reply(reply))
+        return decode_step_reply(*bytes).value_or(
+            StepReply{StepStatus::in_doubt, "ERR malformed reply from a node"});
+    const std::string_view error = reply.empty() ? reply : reply.substr(1, reply.find('\r') - 1);
+    if (error == kStepConflict) return {StepStatus::conflict};
+    // A step that meets a damaged page has made its earlier changes.
+    const bool may_have_run = error.starts_with("INDOUBT") || error.starts_with("CORRUPT");
+    return {may_have_run ? StepStatus::in_doubt : StepStatus::failed, std::string(error)};
+}
+
+}  // namespace
+
+class StepSender::Port final : public StepPort, public std::enable_shared_from_this<Port> {
+  public:
+    Port(StepSender& sender, Consistency level, const ClientCore* client)
+        : sender_(sender), level_(level), client_(client != nullptr ? client->replies : nullptr) {}
+
+    void send(const ShardStep& step, OnReply on_reply) override {
+        const CommandSpec& command = command_of_step(step.kind);
+        const std::string bytes = encode_step(step);
+        const std::string table =
+            lock_table_name(step.shard, step.is_linearizable, sender_.peers_.cluster.datacenter);
+        std::vector<std::string_view> words = {command.name, bytes, table};
+        for (const StepKey& key : step.keys) words.emplace_back(key.name);
+
+        ForwardedRequest request;
+        request.commands.add(words);
+        request.shard = step.shard;
+        request.write = (command.flags & kWrite) != 0;
+        request.gives_up_on_suspect = step.is_linearizable || step.kind != StepKind::apply;
+        request.read_level = request.write_level = static_cast<uint8_t>(level_);
+        if (step.kind == StepKind::apply && !step.keys.empty()) use_clients_session(request);
+        sender_.send(std::move(request),
+                     [self = shared_from_this(), on_reply = std::move(on_reply)](std::string_view raw) {
+                         StepReply reply = step_reply_of(raw);
+                         if (reply.status == StepStatus::in_doubt)
+                             self->client_ = nullptr;  // its session may be stuck
+                         on_reply(std::move(reply));
+                     });
+    }
+    void after_pause(std::function<void()> task) override {
+        if (!sender_.is_stopped_) sender_.after_pause_.push_back(std::move(task));
+    }
+    int64_t now_ms() const override { return sender_.peers_.clock.now_ms(); }
+
+  private:
+    void use_clients_session(ForwardedRequest& request) const {
+        ClientCore* const client = client_ != nullptr ? client_->client() : nullptr;
+        if (client == nullptr) return;
+        request.session = client->state->id;
+        ClusterClient& state = client->cluster;
+        const NodeId target = remote_coordinator_of(sender_.peers_.plans.plan(request.shard));
+        if (target == 0) {
+            if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
+            request.writes = state.writes;
+            return;
+        }
+        for (std::vector<NodeId>* const nodes : {&state.wrote_at, &state.sessions_at})
+            if (std::ranges::count(*nodes, target) == 0) nodes->push_back(target);
+    }
+
+    StepSender& sender_;
+    const Consistency level_;
+    std::shared_ptr<ReplyQueue> client_;
+};
+
+SharedStepPort StepSender::port(Consistency level, const ClientCore* client) {
+    return std::make_shared<Port>(*this, level, client);
+}
+
+void StepSender::send(ForwardedRequest request, std::function<void(std::string_view)> on_reply) {
+    if (is_stopped_) return;
+    uint64_t own_session = 0;
+    if (request.session == 0) {
+        if (idle_sessions_.empty()) idle_sessions_.push_back(next_session_++);
+        request.session = own_session = idle_sessions_.back();
+        idle_sessions_.pop_back();
+    }
+    request.trace = {};
+    request.resendable = !request.write;
+    request.done = [this, own_session, on_reply = std::move(on_reply)](std::string_view reply) {
+        // After any other error the session may still be busy.
+        if (own_session != 0 && (reply.starts_with('+') || reply.find(kStepConflict) == 1))
+            idle_sessions_.push_back(own_session);
+        if (!is_stopped_) on_reply(reply);
+    };
+    forwarder_.send(std::move(request));
+}
+
+void StepSender::ping(const AttemptId& attempt, std::function<void(Ping)> done) {
+    constexpr int64_t kPingTimeoutMs = 500;
+    const Peer* const peer = peers_.plans.topology().peer(attempt.node);
+    if (attempt.node != peers_.cluster.self &&
+        (peer == nullptr || !peer->usable() || peers_.links.dialled(attempt.node) == nullptr))
+        return after_pause_.push_back([done = std::move(done)] { done(Ping::unanswered); });
+    ForwardedRequest request;
+    request.commands.add({kPingAttemptCommand.name, std::to_string(attempt.number)});
+    request.node = attempt.node;
+    request.deadline_ms = peers_.clock.now_ms() + kPingTimeoutMs;
+    send(std::move(request), [done = std::move(done)](std::string_view reply) {
+        // The slow script that makes the node busy may be the attempt itself.
+        done(reply == "+1" || reply.starts_with("-BUSY") ? Ping::running
+             : reply == "+0"                             ? Ping::ended
+                                                         : Ping::unanswered);
+    });
+}
+
+void StepSender::on_timer() {
+    for (const auto& task : std::exchange(after_pause_, {})) task();
+}
+
+void StepSender::stop() {
+    is_stopped_ = true;
+    after_pause_.clear();
+}
+
+}  // namespace torc

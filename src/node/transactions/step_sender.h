@@ -1,0 +1,43 @@
+// Takes the steps of transactions to their shards' coordinators, as forwarded commands. The coordinator of a
+// linearizable shard is usually its leader, and otherwise passes the step on.
+//
+// Each step in flight has a session of its own, so an unlock never queues behind a step that waits for it.
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include "node/routing/forwarder.h"
+#include "transaction/step_port.h"
+
+namespace torc {
+
+class StepSender {
+  public:
+    StepSender(PeerLayer& peers, Forwarder& forwarder) : peers_(peers), forwarder_(forwarder) {}
+
+    /// With a client, changes are applied in its own sessions, where WAIT and NOLOOP find them. The port must
+    /// not be used after the sender's end.
+    SharedStepPort port(Consistency level, const ClientCore* client = nullptr);
+
+    enum class Ping : uint8_t { running, ended, unanswered };
+    /// Asks the executor about an attempt, or wakes its blocked command. `done` is called later.
+    void ping(const AttemptId& attempt, std::function<void(Ping)> done);
+
+    void on_timer();
+    /// Nothing is sent, and no callback runs, from now on.
+    void stop();
+
+  private:
+    class Port;
+
+    void send(ForwardedRequest request, std::function<void(std::string_view)> on_reply);
+
+    PeerLayer& peers_;
+    Forwarder& forwarder_;
+    std::vector<uint64_t> idle_sessions_;
+    uint64_t next_session_ = uint64_t{1} << 60;  // above all clients' ids
+    std::vector<std::function<void()>> after_pause_;
+    bool is_stopped_ = false;
+};
+
+}  // namespace torc

@@ -1,0 +1,201 @@
+#include "node/transactions/step_server.h"
+
+#include "cluster/ring/cell_levels.h"
+#include "commands/call.h"
+#include "keyspace/cluster_state/replica_disks.h"
+#include "keyspace/cluster_state/transaction_state.h"
+#include "node/local/dispatch/disk_faults.h"
+#include "node/local/dispatch/gates.h"
+#include "transaction/lock_table.h"
+#include "transaction/step_codec.h"
+
+namespace torc {
+namespace {
+
+/// Sets a variable until the end of the scope, which an exception may cause.
+template <class T>
+class TemporaryValue {
+  public:
+    TemporaryValue(T& variable, T value) : variable_(variable), usual_(std::exchange(variable, value)) {}
+    ~TemporaryValue() { variable_ = usual_; }
+    TemporaryValue(const TemporaryValue&) = delete;
+    TemporaryValue& operator=(const TemporaryValue&) = delete;
+
+  private:
+    T& variable_;
+    const T usual_;
+};
+
+/// True for a command that overwrites and removes nothing, as far as it is known.
+bool only_inserts(const CommandSpec& spec) {
+    return std::ranges::all_of(spec.keys,
+                               [](const KeySpec& keys) { return keys.flags == (kKeyRW | kKeyInsert); });
+}
+
+}  // namespace
+
+void StepServer::serve(Call& call) {
+    const std::optional<ShardStep> step =
+        decode_step(call.args[kStepBytesAt], call.args.subspan(kStepKeysAt));
+    const auto is_in_shard = [&](const KeyRef& key) { return step && key.shard() == step->shard; };
+    if (!step || &command_of_step(step->kind) != &call.spec || !is_lock_table(call.args[kStepTableAt]) ||
+        !std::ranges::all_of(worker_.run.known, is_in_shard))
+        return call.reply.error("ERR malformed step of a transaction");
+
+    // Like an EXEC, a step can't start again once it has changed a key.
+    const TemporaryValue reads_in_place(worker_.run.pages.cold.read_in_place, true);
+    const StepReply reply = run(call, *step);
+    call.reply.raw("+");
+    call.reply.raw(encode_step_reply(reply));
+}
+
+StepReply StepServer::run(Call& call, const ShardStep& step) {
+    if (!fits_ring(step)) return {StepStatus::failed, "TRYAGAIN the ring is changing"};
+    switch (step.kind) {
+        case StepKind::read:
+        case StepKind::validate:
+        case StepKind::lock:
+            return fetch(call, step);
+        case StepKind::apply:
+            return apply(call, step);
+        case StepKind::end_wait:
+            waits_.end(step);
+            return {};
+        case StepKind::commit:
+        case StepKind::resolve:
+        case StepKind::forget:
+            break;
+    }
+    return change_table(call, step);
+}
+
+/// A level switch waits until no locks are left, so none may be added meanwhile.
+bool StepServer::fits_ring(const ShardStep& step) const {
+    const RingTable& ring = peers_.plans.ring();
+    if (step.kind == StepKind::lock && (ring.state().level_switch || !ring.has_transactions())) return false;
+    return step.is_linearizable == worker_.run.is_linearizable &&
+           std::ranges::all_of(step.keys, [&](const StepKey& key) {
+               return is_linearizable_cell(ring, key.name) == step.is_linearizable;
+           });
+}
+
+bool StepServer::has_reserved_key(const ShardStep& step) const {
+    const KeyWaits& waits = worker_.node.key_waits;
+    return waits.has_reservations(step.shard) && std::ranges::any_of(step.keys, [&](const StepKey& cell) {
+               const DatabaseKey key = worker_.run.databases.key_of(cell.name);
+               return waits.holder_of(key.db, key.key, nullptr, peers_.clock.now_ns()) != nullptr;
+           });
+}
+
+StepReply StepServer::fetch(const Call& call, const ShardStep& step) {
+    // The next attempt locks this shard first, and waits there.
+    if (step.yields_to_waiters && !step.is_first_lock() && has_reserved_key(step))
+        return {StepStatus::conflict};
+    for (const StepKey& key : step.keys)
+        if (key.expected && !reader_.is_unchanged(key.name, *key.expected)) return {StepStatus::changed};
+    StepReply reply;
+    for (const StepKey& key : step.keys) {
+        // The changes are applied at the executor's time, by which the key might not have expired yet.
+        if (step.kind == StepKind::lock) peers_.local.cells().expire(key.name);
+        reply.cells.push_back(reader_.fetch(key));
+    }
+    for (const ListingRequest& request : step.listings)
+        reply.listings.push_back(reader_.list(step.shard, request));
+    if (step.kind == StepKind::lock) {
+        reply.status = change_table(call, step).status;
+        reply.text = lack_of_room(step.shard);
+        reply.least_sequence = worker_.coordinator->least_sequence(step.shard);
+    } else if (!step.payload.empty()) {
+        waits_.add(step);
+    }
+    return reply;
+}
+
+/// A committed change must be applied whatever room there is, so the executor is told beforehand.
+std::string StepServer::lack_of_room(ShardId shard) const {
+    if (worker_.has_no_room) return std::string(kOutOfMemory);
+    if (peers_.local.log_refuses_data()) return log_refusal(worker_.node);
+    const Topology& topology = peers_.plans.topology();
+    return std::string(topology.has_disk_faults && ReplicaDisks(topology, peers_.cluster).lacks_room(shard)
+                           ? kReplicasLackRoom
+                           : "");
+}
+
+StepReply StepServer::change_table(const Call& call, const ShardStep& step, int64_t* locked_ms) {
+    CellKeyspace& cells = peers_.local.cells();
+    const std::string_view name = call.args[kStepTableAt];
+    const std::string_view record = cells.peek(name).value_or(Value{}).bytes;
+    HashValue fields(record, 0, named_pages(cells, name, record));
+    LockTable table(fields);
+    if (const auto lock = locked_ms != nullptr ? table.lock_of(step.attempt) : std::nullopt)
+        *locked_ms = lock->locked_ms;
+    StepReply reply = table.run(step, call.now_ms);
+    if (!table.has_changed()) return reply;
+
+    const size_t noted = worker_.run.news.changes.size();
+    if (fields.empty())
+        cells.erase(name);
+    else
+        cells.put_unannounced(name, ValueType::hash, fields.bytes(), kNoExpiry);
+    cells.finish();
+    worker_.run.news.changes.resize(noted);  // clients never hear of the table
+    return reply;
+}
+
+StepReply StepServer::apply(Call& call, const ShardStep& step) {
+    if (step.keys.empty()) return change_table(call, step);
+    const std::optional<DecodedChanges> changes = decode_changes(step.payload, step.keys.size());
+    if (!changes) return {StepStatus::failed, "ERR malformed changes of a transaction"};
+    int64_t locked_ms = 0;
+    if (StepReply unlocked = change_table(call, step, &locked_ms); unlocked.status != StepStatus::done)
+        return unlocked;
+
+    const bool may_have_lapsed = !step.is_linearizable && call.now_ms - locked_ms >= LapsedLocks::kLapseMs;
+    const TemporaryValue time(worker_.run.now_ms, changes->time_ms);
+    const TemporaryValue never_blocks(call.client.in_multi, true);
+    bool is_exact = true;
+    for (size_t i = 0; i < step.keys.size(); ++i)
+        is_exact &= apply_to_key(call, step.keys[i].name, changes->keys[i], may_have_lapsed);
+    peers_.local.cells().finish();
+    if (!changes->wakes) worker_.run.ready.clear();
+    return {is_exact ? StepStatus::done : StepStatus::partly_applied};
+}
+
+/// Returns false if a change was left out. After a lapse, clients may have written the key since, and the
+/// late changes must not undo that (invariant 3). Insertions still apply, so an element that was moved isn't
+/// lost.
+bool StepServer::apply_to_key(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
+                              bool may_have_lapsed) {
+    CellKeyspace& cells = peers_.local.cells();
+    const bool is_overtaken = may_have_lapsed && reader_.version_of(name).digest != changes.digest;
+    cells.expire(name);
+    bool is_exact = !is_overtaken;
+    Buffer output;
+    for (const std::vector<std::string_view>& words : changes.commands) {
+        const CommandSpec* const spec = row_of_change(words);
+        if (spec == nullptr || (is_overtaken && !only_inserts(*spec))) {
+            is_exact = false;
+            continue;
+        }
+        output.clear();
+        ReplyWriter reply(output);
+        Call change{*spec,
+                    words,
+                    cells.database(split_cell_name(name).db),
+                    call.client,
+                    call.node,
+                    reply,
+                    worker_.run.now_ms,
+                    Workspace::kMaxBytes,
+                    Workspace::kMaxBytes};
+        change.max_entry_bytes = Workspace::kMaxBytes;
+        cells.begin();
+        worker_.run.pages.begin_step();
+        spec->run(change);
+        drop_whole_strings();
+        is_exact &= !output.view().starts_with('-');
+    }
+    return is_exact;
+}
+
+}  // namespace torc

@@ -1,0 +1,39 @@
+// Runs the steps of transactions on their shard's coordinator. A step's changes to the lock table and to keys
+// are one command's, so they are logged and replicated together. The dispatcher has already made the step
+// wait for other attempts' locks (node/local/dispatch/locked_keys.h).
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include "keyspace/cells/step_commands.h"
+#include "keyspace/workspace/key_changes.h"
+#include "node/transactions/remote_waits.h"
+#include "node/transactions/shard_reader.h"
+
+namespace torc {
+
+class StepServer final : public StepHost {
+  public:
+    StepServer(WorkerCore& worker, PeerLayer& peers, RemoteWaits& waits)
+        : worker_(worker), peers_(peers), waits_(waits), reader_(peers.local) {}
+
+    void serve(Call& call) override;
+
+  private:
+    StepReply run(Call& call, const ShardStep& step);
+    StepReply fetch(const Call& call, const ShardStep& step);
+    bool fits_ring(const ShardStep& step) const;
+    bool has_reserved_key(const ShardStep& step) const;
+    std::string lack_of_room(ShardId shard) const;
+    StepReply change_table(const Call& call, const ShardStep& step, int64_t* locked_ms = nullptr);
+    StepReply apply(Call& call, const ShardStep& step);
+    bool apply_to_key(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
+                      bool may_have_lapsed);
+
+    WorkerCore& worker_;
+    PeerLayer& peers_;
+    RemoteWaits& waits_;
+    ShardReader reader_;
+};
+
+}  // namespace torc

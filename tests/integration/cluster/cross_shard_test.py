@@ -1,0 +1,259 @@
+#!/usr/bin/python3
+"""Commands, transactions and scripts on several slots of five nodes, compared with a single server.
+
+usage: cross_shard_test.py SERVER [Leaderless | Linearizable]
+"""
+import collections
+import concurrent.futures
+import itertools
+import json
+import random
+import re
+import sys
+import time
+import unittest
+
+from harness.cases import EndingTestCase
+from harness.client import ErrorReply
+from harness.cluster import PATIENT, sharded_cluster
+from harness.node import Node, Workplace
+from harness.wait import wait_for
+
+SERVER = None
+FAR = 4_000_000_000_000
+RUN_ALL = ("local replies = {} for i, words in ipairs(cjson.decode(ARGV[1])) do "
+           "replies[i] = redis.pcall(unpack(words)) end return replies")
+# A capital letter after $ stands for one of three keys of a type, and the digits for a number below them.
+TEMPLATES = """
+    SET $K v$9 | APPEND $K v$9 | SETRANGE $K $40000 x | GETRANGE $K $30000 30010 | STRLEN $K | SETBIT $K $99 1
+    INCRBY $N $9 | INCRBYFLOAT $N 0.5 | MSETNX $N 1 $N 2 | MGET $N $N | GETDEL $N | BITOP OR $K $K $K | RENAME $N $N
+    LPUSH $L e$9 e$9 | RPUSH $L e$9 | LPOP $L $5 | RPOP $L | LMOVE $L $L LEFT LEFT | RPOPLPUSH $L $L | LSET $L $2000 x
+    LMOVE $L $L RIGHT RIGHT | LMPOP 2 $L $L RIGHT COUNT 3 | LINDEX $L $3000 | LTRIM $L 1 -2 | LREM $L 0 e$3000
+    COPY $L $L REPLACE | RENAMENX $L $L | SORT $L ALPHA LIMIT $9 9 GET H$3->f7 STORE out | LRANGE out 0 -1
+    HSET $H f$4000 $9 | HDEL $H f$3000 | HINCRBY $H f$3000 2 | HMGET $H f$3000 f$3000 f$3000 | COPY $H $H REPLACE
+    HPEXPIREAT $H $FAR FIELDS 1 f$9 | HPEXPIRETIME $H FIELDS 1 f$9 | HLEN $H
+    SADD $S m$4000 | SMOVE $S $S m$3000 | SUNIONSTORE $S $S $S | SINTERCARD 2 $S $S | SISMEMBER $S m$3000
+    ZADD $Z $3000 m$4000 | ZPOPMIN $Z $3 | ZMPOP 2 $Z $Z MAX COUNT 2 | ZINCRBY $Z 1.5 m$3000 | ZRANK $Z m$3000
+    ZUNIONSTORE $Z 2 $Z $Z AGGREGATE MAX | ZREMRANGEBYRANK $Z 5 7 | ZRANGESTORE zout $Z 0 $99 | ZCARD zout
+    XADD $X 9000-* f $9 | XADD $X MAXLEN 2900 9000-* f v | XREADGROUP GROUP g c$2 COUNT 3 STREAMS $X $X > >
+    XACK $X g $30-0 | XPENDING $X g | XDEL $X $3000-0 | XRANGE $X $3000 + COUNT 2 | COPY $X $X REPLACE
+    PFADD $P $999 | PFMERGE $P $P $P | PFCOUNT $P $P | BF.ADD $B $99 | BF.EXISTS $B $99 | COPY $B $B REPLACE
+    JSON.ARRAPPEND $J .a $9 | JSON.MGET $J $J .a[-1] | COPY $J $J REPLACE
+    PEXPIREAT $L $FAR | PERSIST $L | PEXPIRETIME $L | MOVE $N 1 | COPY $H $H DB 1 REPLACE | LPUSH $H wrong | EXISTS $N $L
+"""
+READS = {"K": "GET", "N": "GET", "L": "LRANGE 0 -1", "H": "HGETALL", "S": "SMEMBERS", "Z": "ZRANGE 0 -1 WITHSCORES",
+         "X": "XRANGE - +", "P": "PFCOUNT", "B": "BF.CARD", "J": "JSON.GET"}
+
+
+def first_values():
+    """The first key of each type is in pages, and the second is small."""
+    for number, size in (("0", 3000), ("1", 5)):
+        items = range(1, size + 1)
+        yield "SETRANGE", "K" + number, 10 * size, "x"
+        yield "RPUSH", "L" + number, *(f"e{i}" for i in items)
+        yield "HSET", "H" + number, *(word for i in items for word in (f"f{i}", i))
+        yield "SADD", "S" + number, *(f"m{i}" for i in items)
+        yield "ZADD", "Z" + number, *(word for i in items for word in (i, f"m{i}"))
+        yield "EVAL", "for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], i, 'f', i) end", 1, "X" + number, size
+        yield "XGROUP", "CREATE", "X" + number, "g", 0
+        yield "BF.RESERVE", "B" + number, 0.01, 20 * size
+        yield "JSON.SET", "J" + number, ".", json.dumps({"a": list(items)})
+
+
+def random_command(rng):
+    def fill(match):
+        name = match[1]
+        return str(FAR if name == "FAR" else rng.randrange(int(name)) if name.isdigit() else name + str(rng.randrange(3)))
+
+    return re.sub(r"\$(FAR|[A-Z]|\d+)", fill, rng.choice(re.split(r"[|\n]", TEMPLATES.strip()))).split()
+
+
+def comparable(reply):
+    if isinstance(reply, list):
+        return [comparable(item) for item in reply]
+    return str(reply) if isinstance(reply, ErrorReply) else reply
+
+
+class Leaderless(EndingTestCase):
+    linearizable = False
+
+    @classmethod
+    def setUpClass(cls):
+        cls.root = cls.enterClassContext(Workplace("cross-shard"))
+        cls.cluster = sharded_cluster(SERVER, cls.root, *PATIENT, "--io-threads", "2", linearizable=cls.linearizable)
+        cls.addClassCleanup(cls.cluster.stop)
+
+    def setUp(self):
+        super().setUp()
+        self.clients = [self.enterContext(node.client(30)) for node in self.cluster.nodes]
+        self.client = self.clients[0]
+        self.client.call("FLUSHALL")
+
+    def tearDown(self):
+        self.cluster.check_alive()
+        wait_for("no lock is left", lambda: self.total("transaction_lock_tables") == 0)
+
+    def total(self, field):
+        return sum(int(node.field(field)) for node in self.cluster.nodes)
+
+    def configure(self, directive, value):
+        for node in self.cluster.nodes:
+            self.addCleanup(node.call, "CONFIG", "SET", *node.call("CONFIG", "GET", directive))
+            node.call("CONFIG", "SET", directive, value)
+
+    def block(self, client, *command):
+        blocked = self.total("blocked_clients")
+        client.send([command])
+        wait_for("the client blocks", lambda: self.total("blocked_clients") > blocked)
+
+    def test_random_commands_do_what_they_do_on_one_server(self):
+        single = self.enterContext(self.enterContext(Node(SERVER, self.root, "single")).client())
+        rng = random.Random(1)
+
+        def compare(commands, shape=comparable):
+            self.assertEqual(shape(rng.choice(self.clients).pipeline(commands)), shape(single.pipeline(commands)), commands)
+
+        for _ in range(3):
+            for command in [("FLUSHALL",), *first_values()]:
+                compare([command])
+            for _ in range(120):
+                some = [random_command(rng) for _ in range(rng.randint(2, 6))]
+                compare(rng.choice([some[:1], [("MULTI",), *some, ("EXEC",)], [("EVAL", RUN_ALL, 0, json.dumps(some))],
+                                    [("EVAL", RUN_ALL, 1, some[0][1], json.dumps(some))]]))
+            for db, (letter, read), number in itertools.product((0, 1), READS.items(), "012"):
+                name, *rest = read.split()
+                compare([("SELECT", db), (name, letter + number, *rest), ("SELECT", 0)],
+                        (lambda replies: sorted(replies[1])) if letter in "HS" else comparable)
+        self.assertGreater(self.total("transactions_completed"), 200)
+
+    def test_concurrent_transfers_keep_the_total(self):
+        accounts = [f"account{number}" for number in range(6)]
+        script = "redis.call('DECR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+
+        def work(client):
+            rng, balances = random.Random(client.address[1]), collections.Counter()
+            for _ in range(30):
+                one, two, three = rng.sample(accounts, 3)
+                client.call("EVAL", script, 1, one, two)
+                self.assertIsInstance(client.pipeline([("MULTI",), ("DECR", two), ("INCR", three), ("EXEC",)])[-1], list)
+                balances.update({one: -1, three: 1})
+                seen = client.pipeline([("MULTI",), ("MGET", *accounts), ("EXEC",)])[-1][0]
+                self.assertEqual(sum(int(balance or 0) for balance in seen), 0)
+            return balances
+
+        with concurrent.futures.ThreadPoolExecutor(5) as pool:
+            shares = list(pool.map(work, self.clients))
+        self.assertEqual([int(balance) for balance in self.client.call("MGET", *accounts)],
+                         [sum(share[account] for share in shares) for account in accounts])
+
+    def test_watch_notices_each_change_and_nothing_else(self):
+        for watched, change, runs in [("a", [], True), ("ab", [("SET", "other", 1)], True), ("a", [("SET", "a", 1)], False),
+                                      ("ab", [("SET", "b", 1), ("DEL", "b")], False), ("ab", [("RENAME", "a", "x")], False)]:
+            with self.subTest(change=change):
+                self.client.call("SET", "a", 1)
+                self.client.call("WATCH", *watched)
+                self.clients[1].pipeline(change)
+                self.assertEqual(self.client.pipeline([("MULTI",), ("SET", "c", 1), ("EXEC",)])[-1], [b"OK"] if runs else None)
+
+    def test_blocked_clients_are_served_in_their_order(self):
+        for client, keys in zip(self.clients[1:], ["ab", "b", "cb", "ba"]):
+            self.block(client, "BLPOP", *keys, 0)
+        self.client.call("RPUSH", "b", 1, 2, 3, 4)
+        self.assertEqual([client.read()[1] for client in self.clients[1:]], [b"1", b"2", b"3", b"4"])
+
+    def test_a_move_does_not_overtake_a_blocked_client(self):
+        for source, target in ["ab", "ba"] * 3:
+            self.block(self.clients[1], "BLMOVE", source, target, "LEFT", "LEFT", 0)
+            self.assertEqual(self.client.pipeline([("RPUSH", source, 1), ("RPOPLPUSH", source, target)]), [1, None])
+            self.assertEqual([self.clients[1].read(), self.client.call("DEL", target)], [b"1", 1])
+
+    def test_a_blocked_client_ignores_a_key_of_another_type(self):
+        self.block(self.clients[1], "BLPOP", "a", "b", 0)
+        self.client.pipeline([("SET", "a", 1), ("RPUSH", "b", 2)])
+        self.assertEqual(self.clients[1].read(), [b"b", b"2"])
+        self.block(self.clients[1], "BLPOP", "c", 1.5)
+        self.client.call("SET", "c", 1)
+        self.assertIsNone(self.clients[1].read())
+
+    def test_a_blocked_client_that_has_lost_its_rights_takes_nothing(self):
+        self.client.call("ACL", "SETUSER", "worker", "on", "nopass", "+@all", "~*")
+        self.client.call("AUTH", "worker", "")
+        self.block(self.client, "BLPOP", "a", "b", 0)
+        self.cluster.nodes[0].call("ACL", "SETUSER", "worker", "resetkeys")
+        self.clients[1].call("RPUSH", "b", 1)
+        self.assertEqual([self.client.read().code, self.clients[1].call("LLEN", "b")], ["NOPERM", 1])
+
+    def test_a_collection_above_max_entry_size_is_renamed_whole(self):
+        self.configure("max-entry-size", "2kb")
+        self.client.pipeline([("XADD", "a", "*", "field", "x" * 100)] * 100)
+        self.assertEqual(self.client.pipeline([("RENAME", "a", "b"), ("XLEN", "b")]), [b"OK", 100])
+
+    def test_above_maxmemory_a_transaction_may_delete_but_not_add(self):
+        self.client.call("MSET", "a", 1, "b", 2)
+        self.configure("maxmemory", 1)
+        self.assertEqual(self.client.pipeline([("EVAL", "redis.call('MSET', 'c', 1, 'd', 1)", 0)])[0].code, "OOM")
+        self.assertEqual(self.client.call("EVAL", "return redis.call('DEL', 'a', 'b')", 0), 2)
+
+    def test_functions_are_not_changed_after_a_script(self):
+        replies = self.client.pipeline([("MULTI",), ("EVAL", "return 1", 2, "a", "b"), ("FUNCTION", "FLUSH"), ("EXEC",)])
+        self.assertIn("can't change functions", str(replies[-1]))
+
+    def test_a_blocked_command_ends_without_taking_anything(self):
+        began = time.monotonic()
+        self.assertIsNone(self.client.call("BRPOP", "a", "b", 0.3))
+        self.assertGreater(time.monotonic() - began, 0.25)
+        number = self.client.call("CLIENT", "ID")
+        self.block(self.client, "BLMOVE", "a", "b", "LEFT", "LEFT", 0)
+        self.assertEqual(self.cluster.nodes[0].call("CLIENT", "UNBLOCK", number, "ERROR"), 1)
+        self.assertEqual(self.client.read().code, "UNBLOCKED")
+        self.block(self.clients[1], "BRPOP", "a", "b", 0)
+        self.clients[1].close()
+        wait_for("the client has left", lambda: self.total("blocked_clients") == 0)
+        self.assertEqual(self.client.pipeline([("RPUSH", "a", 1), ("LPOP", "a")]), [1, b"1"])
+
+    def test_readers_of_several_streams_are_woken(self):
+        self.client.pipeline([("XGROUP", "CREATE", key, "g", "$", "MKSTREAM") for key in "ab"])
+        self.block(self.clients[1], "XREAD", "BLOCK", 0, "STREAMS", "a", "b", "$", "$")
+        self.block(self.clients[2], "XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "a", "b", ">", ">")
+        self.client.call("XADD", "b", 1, "f", "v")
+        for client in self.clients[1:3]:
+            self.assertEqual(client.read(), [[b"b", [[b"1-0", [b"f", b"v"]]]]])
+
+    def test_a_script_walks_all_keys_and_sees_its_own_changes(self):
+        self.client.pipeline([("SET", f"old{number}", number) for number in range(300)])
+        script = ("redis.call('DEL', 'old1') redis.call('SET', 'old-new', 1000) local sum = 0 "
+                  "for _, key in ipairs(redis.call('KEYS', 'old*')) do sum = sum + redis.call('GET', key) end "
+                  "return {sum, redis.call('DBSIZE')}")
+        self.assertEqual(self.client.call("EVAL", script, 0), [sum(range(300)) + 999, 300])
+        self.client.pipeline([("MULTI",), ("FLUSHDB",), ("SET", "only", 1), ("EXEC",)])
+        self.assertEqual(self.client.call("KEYS", "*"), [b"only"])
+
+    def test_a_script_that_runs_again_has_its_effects_once(self):
+        listener = self.clients[1]
+        listener.call("SUBSCRIBE", "news")
+        self.client.call("SADD", "set", *range(1000))
+        script = ("redis.call('PUBLISH', 'news', 'once') "
+                  "local key = math.random(1e9) .. redis.call('TIME')[2] .. redis.call('SPOP', 'set') "
+                  "redis.call('INCR', key) return key")
+        self.assertEqual(self.client.call("GET", self.client.call("EVAL", script, 0)), b"1")
+        self.client.call("PUBLISH", "news", "end")
+        self.assertEqual([listener.read()[2], listener.read()[2], self.client.call("SCARD", "set")], [b"once", b"end", 999])
+
+    def test_a_pipeline_keeps_its_order_around_a_script_with_undeclared_keys(self):
+        script = "redis.call('INCR', 'other') return redis.call('INCR', KEYS[1])"
+        for client in self.clients:
+            replies = client.pipeline([("SET", "n", 0), *[("EVAL", script, 1, "n"), ("INCR", "n")] * 3, ("GETDEL", "other")])
+            self.assertEqual(replies, [b"OK", 1, 2, 3, 4, 5, 6, b"3"])
+
+    def test_wait_counts_the_replicas_of_a_transaction(self):
+        for number, client in enumerate(self.clients):
+            self.assertEqual(client.pipeline([("MSETNX", f"a{number}", 1, f"b{number}", 1), ("WAIT", 2, 20_000)]), [1, 2])
+
+
+class Linearizable(Leaderless):
+    linearizable = True
+
+
+if __name__ == "__main__":
+    SERVER = sys.argv.pop(1)
+    unittest.main(verbosity=2)

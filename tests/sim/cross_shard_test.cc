@@ -1,0 +1,163 @@
+// Cross-shard transactions on five simulated nodes, with a fault at each of their steps.
+#include "keyspace/cluster_state/transaction_state.h"
+#include "sim/cluster_probes.h"
+#include "tests/sim/leader_clients_fixture.h"
+
+namespace torc {
+namespace {
+
+/// Machine 0 is the executor. `x_` is in the primary shard, and `y_` in a later one with another coordinator.
+class CrossShard : public LeaderClientsFixture, public testing::WithParamInterface<bool> {
+  protected:
+    CrossShard()
+        : LeaderClientsFixture({.anti_entropy_seconds = 60, .threads = 2, .waits_for_groups = GetParam()},
+                               5) {
+        if (is_linearizable()) {
+            EXPECT_EQ(ask(0, "TORC.RING LINEARIZABLE ADD key"), "+OK\r\n");
+            settle();
+        }
+        x_ = std::ranges::min(keys_of({1, 3}, 20), {}, key_slot);
+        y_ = std::ranges::max(keys_of({2, 4}, 20), {}, key_slot);
+        move_ = fmt::format("LMOVE {} {} LEFT LEFT", x_, y_);
+    }
+
+    static bool is_linearizable() { return GetParam(); }
+
+    void settle() {
+        for (int i = 0; i < 120 && !(cluster_.is_quiet() && remaining_locks(cluster_).empty()); ++i)
+            cluster_.run_for(kS / 2);
+        EXPECT_EQ(remaining_locks(cluster_), "");
+        cluster_.run_for(3 * kS);
+    }
+
+    /// The writes that the two coordinators have made to their lock tables.
+    uint64_t steps_taken() {
+        return core(1).transactions->shards.changes(shard_of(key_slot(x_))) +
+               core(2).transactions->shards.changes(shard_of(key_slot(y_)));
+    }
+
+    /// Moves an element as far as this: 1 x locked, 2 y locked, 3 committed, 4 y changed, 5 x changed.
+    Connection begin_move(uint64_t steps) {
+        ask(connect(0), {"DEL " + x_, "DEL " + y_, "RPUSH " + x_ + " job"});
+        const Connection client = connect(0);
+        const uint64_t end = steps_taken() + steps;
+        write(client, {move_});
+        for (int i = 0; i < 100'000 && steps_taken() < end; ++i) cluster_.run_for(5);
+        EXPECT_EQ(steps_taken(), end);
+        return client;
+    }
+
+    /// The lengths of both lists, as two digits.
+    std::string lengths() { return ask(4, "LLEN " + x_).substr(1, 1) + ask(4, "LLEN " + y_).substr(1, 1); }
+
+    void expect_outcome(const std::string& reply) {
+        const std::string found = lengths();
+        if (reply == bulk("job")) {
+            EXPECT_EQ(found, "01");
+            return;
+        }
+        // A leaderless push is sent again if its coordinator fails, which may bring its own copy back.
+        const bool is_in_doubt = reply.starts_with("-INDOUBT") && !is_linearizable();
+        EXPECT_TRUE(reply.empty() || is_in_doubt) << reply;
+        EXPECT_TRUE(found == "10" || found == "01" || (found == "02" && is_in_doubt)) << found;
+    }
+
+    void crash_at_each_step(unsigned machine) {
+        for (uint64_t steps = 1; steps <= 5; ++steps) {
+            SCOPED_TRACE(steps);
+            const Connection client = begin_move(steps);
+            cluster_.crash(machine);
+            const std::string reply = machine == 0 ? "" : read(client);
+            EXPECT_EQ(reply.empty(), machine == 0);
+            expect_outcome(reply);
+            ASSERT_TRUE(cluster_.start(machine));
+            settle();
+            expect_outcome(reply);
+        }
+    }
+
+    std::string x_, y_, move_;
+};
+
+TEST_P(CrossShard, AMoveIsWholeWhereverItsExecutorDies) {
+    crash_at_each_step(0);
+}
+
+TEST_P(CrossShard, AMoveIsWholeWhereverACoordinatorDies) {
+    crash_at_each_step(1);
+    crash_at_each_step(2);
+}
+
+TEST_P(CrossShard, AFrozenExecutorNeitherKeepsItsLocksNorRunsTwice) {
+    for (uint64_t steps = 1; steps <= 5; ++steps) {
+        SCOPED_TRACE(steps);
+        const Connection client = begin_move(steps);
+        cluster_.freeze(0);
+        EXPECT_EQ(lengths(), steps < 3 ? "10" : "01");
+        cluster_.thaw(0);
+        expect_outcome(read(client));
+        settle();
+        EXPECT_EQ(lengths(), "01");
+    }
+}
+
+TEST_P(CrossShard, OnlyALeaderlessLockLapsesAndALateChangeKeepsLaterWrites) {
+    begin_move(3);
+    cluster_.crash(0);
+    cluster_.run_for(50 * kMs);
+    cluster_.crash(1);
+    cluster_.crash(3);
+    const Connection client = connect(4);
+    write(client, {"RPUSH " + y_ + " later"});
+    const std::string reply = read(client, 20 * kS);
+    EXPECT_TRUE(reply.starts_with(is_linearizable() ? "-TRYAGAIN" : ":1")) << reply;
+    for (const unsigned machine : {0U, 1U, 3U}) ASSERT_TRUE(cluster_.start(machine));
+    settle();
+    EXPECT_EQ(lengths(), is_linearizable() ? "01" : "02");
+}
+
+TEST_P(CrossShard, LocksAreHiddenAndHoldBackWritesAndFlushes) {
+    const Connection client = begin_move(2);
+    cluster_.freeze(0);
+    EXPECT_EQ(core(2).cells[shard_of(key_slot(y_))].by_db.keys(0), 0);
+    const Connection writer = connect(2), script = connect(2);
+    write(writer, {"RPUSH " + y_ + " other"});
+    write(script, {fmt::format("EVAL \"return redis.call('EXISTS', '{0}')\" 1 {0}{{{0}}}", y_)});
+    cluster_.run_for(50 * kMs);
+    EXPECT_EQ(*writer.received + *script.received, "");
+    cluster_.thaw(0);
+    EXPECT_EQ(read(client), bulk("job"));
+    EXPECT_EQ(read(writer), ":2\r\n");
+    EXPECT_EQ(read(script), ":1\r\n");
+
+    begin_move(3);
+    EXPECT_EQ(ask(2, "FLUSHALL"), "+OK\r\n");
+    EXPECT_EQ(lengths(), "00");
+}
+
+TEST_P(CrossShard, ABlockingPopMissesNoPush) {
+    const Connection consumer = connect(0), producer = connect(2);
+    for (int64_t delay_us = 0; delay_us < 3000; delay_us += 100) {
+        write(consumer, {fmt::format("BRPOP {} {} 0", x_, y_)});
+        cluster_.run_for(delay_us);
+        write(producer, {"RPUSH " + y_ + " job"});
+        ASSERT_EQ(read(consumer, 500 * kMs), "*2\r\n" + bulk(y_) + bulk("job")) << delay_us;
+    }
+}
+
+TEST_P(CrossShard, ALevelSwitchWaitsForATransaction) {
+    const Connection client = begin_move(2);
+    EXPECT_EQ(
+        ask(3, is_linearizable() ? "TORC.RING LINEARIZABLE REMOVE key" : "TORC.RING LINEARIZABLE ADD key"),
+        "+OK\r\n");
+    EXPECT_EQ(read(client), bulk("job"));
+    settle();
+    EXPECT_EQ(ask(0, fmt::format("RENAME {} {}", y_, x_)), "+OK\r\n");
+    EXPECT_EQ(lengths(), "10");
+}
+
+INSTANTIATE_TEST_SUITE_P(Leaderless, CrossShard, testing::Values(false));
+INSTANTIATE_TEST_SUITE_P(Linearizable, CrossShard, testing::Values(true));
+
+}  // namespace
+}  // namespace torc
