@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "node/local/clients/client_core.h"
 #include "node/local/pubsub/tracking_table.h"
 
 namespace torc {
@@ -15,6 +16,9 @@ constexpr size_t kMaxInvalidationBytes = size_t{1} << 20;
 constexpr size_t kMaxQueuedForInvalidations = size_t{32} << 20;
 /// A peer's clock may run faster than ours, so the ages that it reports are shortened by one part in this.
 constexpr int64_t kReadAgeDriftDivisor = 256;
+/// Flags in WrittenMessage::client. With the first, the receiver has relayed the write, and reports it to
+/// all. With the second, the sender does so.
+constexpr uint64_t kToRelay = uint64_t{1} << 62, kFromRelay = uint64_t{1} << 61;
 
 }  // namespace
 
@@ -36,6 +40,8 @@ void InvalidationRelay::on_link_up(PeerLink& link) {
 
 void InvalidationRelay::on_link_down(NodeId peer) {
     if (cluster_.tracking_peers.lose(peer)) tracking_.invalidate_all();
+    if (relays_.erase(peer) != 0)
+        for (const NodeId other : cluster_.tracking_peers.to_tell()) cluster_.tracking_peers.missed(other);
 }
 
 /// A subscription only ends by lapsing. A message that ended it could overtake another worker's new one.
@@ -58,9 +64,22 @@ void InvalidationRelay::report(std::span<const KeyChange> changes, CommandSender
         if (change.what != KeyChange::What::missed && change.what != KeyChange::What::named)
             message.keys.emplace_back(change.key);
     if (message.keys.empty()) return;
+    if (sender.is_relay) return report_relayed(message, sender);
     if (sender.link == 0 && sender.client != 0)
         confirm_own_writes(message.keys, sender.client, cluster_.self);
     send(message, sender);
+}
+
+/// Only the node that has relayed a write knows its client. So the report takes the reply's way back.
+void InvalidationRelay::report_relayed(const ChangedMessage& message, CommandSender sender) {
+    if (PeerLink* const back = sender.is_relay ? links_.find(sender.link) : nullptr) {
+        relays_.insert(back->peer);
+        return append_message(links_.frame_of(*back), WrittenMessage{sender.client | kToRelay, message.keys});
+    }
+    const uint64_t own_client = sender.link == 0 ? sender.client : 0;
+    if (own_client != 0) confirm_own_writes(message.keys, own_client, 0);
+    tracking_.tell_changed(message.keys, own_client);
+    send(message, {sender.link, sender.client | kFromRelay});
 }
 
 void InvalidationRelay::report_merges() {
@@ -88,9 +107,15 @@ void InvalidationRelay::on_written(NodeId peer, const WrittenMessage& message) {
         const int64_t read_ns = now_ns - (*age_ns - *age_ns / kReadAgeDriftDivisor);
         for (const std::string_view key : message.keys)
             tracking_.own_writes().add({std::string(key), peer, read_ns, now_ns});
+    } else if ((message.client & kToRelay) != 0) {
+        const auto executor = std::ranges::find(clients_, message.client & ~kToRelay,
+                                                [](const ClientCore* each) { return each->state->id; });
+        report_relayed({message.keys},
+                       executor != clients_.end() ? (*executor)->cluster.request.sender : CommandSender{});
     } else {
-        confirm_own_writes(message.keys, message.client, peer);
-        tracking_.tell_changed(message.keys, message.client);
+        const uint64_t client = message.client & ~kFromRelay;
+        confirm_own_writes(message.keys, client, client == message.client ? peer : 0);
+        tracking_.tell_changed(message.keys, client);
     }
     tracking_.tell_merges(now_ns);
 }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,7 @@
 namespace torc {
 
 class TrackingTable;
+struct ClientCore;
 
 /// How long a client's subscription waits for the peers to learn of it.
 inline int64_t confirm_timeout_ms(const LoopClock& clock) {
@@ -25,8 +27,9 @@ inline int64_t confirm_timeout_ms(const LoopClock& clock) {
 
 class InvalidationRelay {
   public:
-    InvalidationRelay(TrackingTable& tracking, ClusterCore& cluster, PeerLinks& links, const LoopClock& clock)
-        : tracking_(tracking), cluster_(cluster), links_(links), clock_(clock) {}
+    InvalidationRelay(TrackingTable& tracking, ClusterCore& cluster, PeerLinks& links, const LoopClock& clock,
+                      const std::vector<ClientCore*>& clients)
+        : tracking_(tracking), cluster_(cluster), links_(links), clock_(clock), clients_(clients) {}
 
     /// Asks the peers for invalidations, ahead of the reads that this worker forwards later.
     void subscribe_everywhere();
@@ -49,6 +52,7 @@ class InvalidationRelay {
     void subscribe(PeerLink& link);
     void report_merges();
     void send(const ChangedMessage& message, CommandSender sender, std::optional<int64_t> read_age_ns = {});
+    void report_relayed(const ChangedMessage& message, CommandSender sender);
     void on_written(NodeId peer, const WrittenMessage& message);
     void confirm_own_writes(std::span<const std::string_view> keys, uint64_t client, NodeId node);
     void note_unanswered_writes();
@@ -59,6 +63,8 @@ class InvalidationRelay {
     PeerLinks& links_;
     const LoopClock& clock_;
     int64_t renewed_ms_ = 0;
+    const std::vector<ClientCore*>& clients_;
+    std::set<NodeId> relays_;  // that were left to report a write, which a broken link may have lost
 };
 
 }  // namespace torc

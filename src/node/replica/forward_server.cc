@@ -49,7 +49,9 @@ BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& me
     settings.relayed = message.relayed;
     settings.deadline_ms = message.deadline_ms;
     settings.source = {link.number, message.op, link.peer, message.stamp};
-    settings.sender = {link.number, message.session};
+    settings.sender = {
+        link.number, message.session,
+        (message.op & ForwardSource::kRelayBit) != 0 && link.version() >= WrittenMessage::kSince};
     if (__builtin_expect(message.transaction, 0)) {
         settings.local = message.local && link.socket->is_loopback();
         settings.origin_user = message.user;

@@ -176,6 +176,10 @@ void Forwarder::run_here(ForwardedRequest&& request) {
     task.settings.resp3 = request.resp3;
     task.settings.db = request.commands.db;
     task.settings.sender.client = request.session;
+    // A relayed write that comes back to this node is still that of the peer's client.
+    if (const ClientCore* const origin = request.client();
+        request.write && origin != nullptr && origin->feeder != nullptr)
+        task.settings.sender = origin->cluster.request.sender;
     task.settings.readonly = request.readonly;
     task.settings.read_level = request.read_level;
     task.settings.write_level = request.write_level;

@@ -162,6 +162,24 @@ class NoLoop(EndingTestCase):
         others[1].call("SET", keys[0], 2)
         self.assertEqual(client.read(), [b"invalidate", [keys[0].encode()]])
 
+    def test_a_write_that_is_relayed_during_a_handover_is_still_the_clients_own(self):
+        cluster, own, others = default_cluster(SERVER, self.enterContext(Workplace("relayed")), *PATIENT)
+        self.addCleanup(cluster.stop)
+        writer, listener = self.enterContext(own.client(60)), self.enterContext(own.client(60))
+        for client in (writer, listener):
+            client.call("HELLO", "3")
+            client.call("CLIENT", "TRACKING", "ON", "BCAST", "NOLOOP")
+        written = set()
+        for setting in ("ONE", "ALL") * 3:
+            others[0].call("TORC.RING", "COORDINATORS", setting)
+            end = time.monotonic() + 0.7
+            while time.monotonic() < end:
+                keys = [b"own%d" % (len(written) + number) for number in range(10)]
+                self.assertEqual(writer.pipeline([("SET", key, 1) for key in keys]), [b"OK"] * len(keys))
+                written.update(keys)
+        while written:
+            written.difference_update(listener.read()[1])
+
 
 if __name__ == "__main__":
     SERVER = sys.argv.pop(1)
