@@ -74,6 +74,8 @@ Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scra
     const bool has_groups = keys.ring_ && has_linearizable_cells(*keys.ring_);
     const auto opened = has_groups ? keys.choose_replicas_for_groups(plan) : keys.open_part(0);
     if (!opened) return fail(opened.error());
+    if (keys.ring_ && keys.ring_->has_transactions())
+        if (const auto read = keys.read_lock_tables(); !read) return fail(read.error());
     return keys;
 }
 
@@ -139,6 +141,27 @@ Result<void> PastKeys::choose_replicas_for_groups(const RestorePlan& plan) {
     return {};
 }
 
+Result<void> PastKeys::read_lock_tables() {
+    std::set<std::string> datacenters;
+    for (const RingMember& member : ring_->state().members) datacenters.insert(member.datacenter);
+    PendingChanges changes;
+    const auto add = [&](ShardId shard, bool is_linearizable, std::string_view datacenter) {
+        const PastValue table = find_cell(lock_table_name(shard, is_linearizable, datacenter), terms_);
+        if (!changes.add_table(shard, is_linearizable, table, terms_.moment_ms))
+            losses_.insert("the record of a transaction on several slots is damaged");
+    };
+    for (size_t part = parts_.size(); part-- > 0;) {
+        if (auto opened = open_part(part); !opened) return opened;
+        for (ShardId shard = 0; shard < kShards; ++shard) {
+            if (!parts_[part].contains(shard)) continue;
+            if (has_linearizable_cells(*ring_)) add(shard, true, {});
+            for (const std::string& datacenter : datacenters) add(shard, false, datacenter);
+        }
+    }
+    pending_ = changes.by_cell_name();
+    return {};
+}
+
 std::vector<std::string> PastKeys::losses() const {
     std::set<std::string> losses = losses_;
     for (const auto& node : nodes_)
@@ -184,7 +207,7 @@ Result<void> PastKeys::walk_node(size_t index, const KeyFilter& filter, const Vi
         if (!filter.takes(name.db, name.key)) return {};
         if (!ring_ && take_plain_string(record, terms_, plain)) return visit(name.db, name.key, plain);
         std::vector<KeyCopy> copies = gather(index, record);
-        if (copies.empty()) return {};
+        if (copies.empty() || pending_.contains(record.key)) return {};
         const PastValue value = past_value_of(std::move(copies), terms_);
         if (value.state == PastValue::State::absent) return {};
         return visit(name.db, name.key, value);
@@ -201,24 +224,49 @@ Result<void> PastKeys::walk(const KeyFilter& filter, const Visit& visit, const P
             progress((static_cast<double>(step) + done) / static_cast<double>(steps));
         };
         if (auto walked = walk_node(step % logs_.size(), filter, visit, show); !walked) return walked;
+        if (step % logs_.size() == 0)
+            if (auto walked = walk_pending(filter, visit); !walked) return walked;
     }
     return {};
 }
 
-PastValue PastKeys::find(unsigned db, std::string_view key) {
-    const SlotId slot = key_slot(key);
-    const CellName cell = databases_.name_of(static_cast<DbId>(db), key);
-    const bool is_linearizable = ring_ && is_linearizable_cell(*ring_, cell.view());
+Result<void> PastKeys::walk_pending(const KeyFilter& filter, const Visit& visit) {
+    for (const auto& [cell, changes] : pending_) {
+        const DatabaseKey name = databases_.key_of(cell);
+        if (part_of(name.key) != open_part_ || !filter.takes(name.db, name.key)) continue;
+        const PastValue value = find(name.db, name.key);
+        if (value.state == PastValue::State::absent) continue;
+        if (auto visited = visit(name.db, name.key, value); !visited) return visited;
+    }
+    return {};
+}
+
+PastValue PastKeys::find_cell(std::string_view name, const ValueTerms& terms) {
+    const SlotId slot = key_slot(name);
+    const bool is_linearizable = is_linearizable_cell(*ring_, name);
     std::vector<KeyCopy> copies;
-    TORC_CHECK(open_part_ != kNone && parts_[open_part_].contains(shard_of(slot)));
     for (size_t index = 0; index < nodes_.size(); ++index) {
         if (is_linearizable && linearizable_from_[shard_of(slot)] != index) continue;
-        NodeCopy* const node = nodes_[index].get();
-        auto copy =
-            ring_ ? node->find(0, slot, cell.view()) : node->find(node->store().physical_db(db), slot, key);
-        if (copy) copies.push_back(*std::move(copy));
+        if (auto copy = nodes_[index]->find(0, slot, name)) copies.push_back(*std::move(copy));
     }
-    return copies.empty() ? PastValue{} : past_value_of(std::move(copies), terms_);
+    return copies.empty() ? PastValue{} : past_value_of(std::move(copies), terms);
+}
+
+PastValue PastKeys::find(unsigned db, std::string_view key) {
+    const SlotId slot = key_slot(key);
+    TORC_CHECK(open_part_ != kNone && parts_[open_part_].contains(shard_of(slot)));
+    if (!ring_) {
+        std::vector<KeyCopy> copies;
+        for (const auto& node : nodes_)
+            if (auto copy = node->find(node->store().physical_db(db), slot, key))
+                copies.push_back(*std::move(copy));
+        return copies.empty() ? PastValue{} : past_value_of(std::move(copies), terms_);
+    }
+    const CellName cell = databases_.name_of(static_cast<DbId>(db), key);
+    const auto pending = pending_.find(cell.view());
+    if (pending == pending_.end()) return find_cell(cell.view(), terms_);
+    const int64_t time_ms = pending->second.time_ms;
+    return pending->second.apply(key, find_cell(cell.view(), {time_ms, time_ms}), terms_);
 }
 
 }  // namespace torc

@@ -25,6 +25,7 @@
 #include "base/text/glob.h"
 #include "tools/restore/log_cut.h"
 #include "tools/restore/past_value.h"
+#include "tools/restore/pending_changes.h"
 #include "tools/restore/restore_plan.h"
 
 namespace torc {
@@ -73,6 +74,10 @@ class PastKeys {
 
     void note_damage(const MomentFiles& files);
     Result<void> choose_replicas_for_groups(const RestorePlan& plan);
+    Result<void> read_lock_tables();
+    /// For a cluster. It leaves out pending changes.
+    PastValue find_cell(std::string_view name, const ValueTerms& terms);
+    Result<void> walk_pending(const KeyFilter& filter, const Visit& visit);
     bool is_reported(size_t node, ShardId shard) const;
     /// Returns all copies that count, or none if another node reports the key.
     std::vector<KeyCopy> gather(size_t node, const RecordView& record);
@@ -86,6 +91,7 @@ class PastKeys {
     std::shared_ptr<const RingTable> ring_;         // null for a single server
     std::vector<size_t> linearizable_from_;         // a node for each shard; kNone if no replica is usable
     std::vector<Reported> reported_;                // by node
+    PendingChanges::ByCellName pending_;
     std::set<std::string> losses_;
     DatabaseNumbers databases_;  // of the ring
     ValueTerms terms_;

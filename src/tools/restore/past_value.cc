@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "export/stored_value.h"
 #include "keyspace/stored_pages.h"
 #include "repl/paged/paged_cell.h"
 #include "types/hash/hash_value.h"
@@ -108,6 +107,10 @@ bool take_plain_string(const RecordView& record, const ValueTerms& terms, PastVa
     into.expire_at_ms = record.expire_at_ms;
     into.expired_fields = 0;
     return true;
+}
+
+PastValue past_value_of(const StoredKey& key, PageSet* pages, const ValueTerms& terms) {
+    return value_of_record(key, pages, terms);
 }
 
 PastValue past_value_of(std::vector<KeyCopy> copies, const ValueTerms& terms) {

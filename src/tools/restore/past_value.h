@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "export/stored_value.h"
 #include "tools/restore/node_copy.h"
 
 namespace torc {
@@ -37,5 +38,7 @@ bool take_plain_string(const RecordView& record, const ValueTerms& terms, PastVa
 
 /// Cells are merged as replicas merge them, and damaged copies are passed over. `copies` must not be empty.
 PastValue past_value_of(std::vector<KeyCopy> copies, const ValueTerms& terms);
+/// For a value that isn't a cell. `pages` may be null if it has none.
+PastValue past_value_of(const StoredKey& key, PageSet* pages, const ValueTerms& terms);
 
 }  // namespace torc

@@ -249,6 +249,32 @@ class UnderLoad(RestoreCase):
         self.check_latest("three nodes into five, latest", five)
         self.check("three nodes into five", five, moments[0], CLOCK_BOUND_MS, [b"lin1", b"lin2"])
 
+    def test_a_transaction_on_several_slots_is_restored_whole(self):
+        source = self.cluster("source", 4, *RETAINING)
+        source.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "lin")
+        source.wait_settled(seconds=180)
+        self.backup(source.nodes[0])
+        groups = [[f"{level}{number}" for number in range(300)] for level in ("lin", "other")]
+        moments = []
+        for keys in groups:
+            self.run_all(source.nodes[0], [("RPUSH", key, *range(1000)) for key in keys[::2]])
+            with source.nodes[1].client(60) as client:
+                client.pipeline([("MULTI",), *(("RPUSH", key, "new") for key in keys)])
+                began = now_ms()
+                client.call("EXEC")
+                ended = now_ms()
+            moments += [began + (ended - began) * tenth // 10 for tenth in range(4, 10)]
+        moments.append(moment())
+        self.backup(source.nodes[0])
+        source.stop()
+        target = self.node("target")
+        for at, memory in zip(moments, itertools.cycle(["256kb", "512mb"])):
+            self.restore(target, "--at", at, "--replace", "--delete-others", "--memory", memory)
+            counts = [{len(found) for found in self.run_all(target, [("LPOS", key, "new", "COUNT", 0) for key in keys])}
+                      for keys in groups]
+            self.assertIn(counts, ([{0}, {0}], [{1}, {0}], [{1}, {1}]))
+        self.assertEqual(counts, [{1}, {1}])
+
     def grow(self, source, wait_until_ready):
         wait_until_ready()
         writer = Writer(source.nodes[0], b"w", 1).fill()

@@ -1,0 +1,61 @@
+#include "tools/restore/pending_changes.h"
+
+#include "commands/large_values.h"
+#include "keyspace/cluster_state/transaction_state.h"
+#include "keyspace/workspace/key_changes.h"
+#include "tools/restore/offline_key.h"
+#include "transaction/lock_table.h"
+#include "transaction/step_codec.h"
+
+namespace torc {
+
+PastValue PendingChanges::OfKey::apply(std::string_view key, const PastValue& earlier,
+                                       const ValueTerms& terms) const {
+    OfflineKey copy(key, earlier, time_ms);
+    for (const std::vector<std::string>& words : commands)
+        copy.run(std::vector<std::string_view>(words.begin(), words.end()));
+    return copy.value(terms);
+}
+
+bool PendingChanges::add_table(ShardId shard, bool is_linearizable, const PastValue& table,
+                               int64_t moment_ms) {
+    constexpr std::string_view kName = "table";
+    if (table.state == PastValue::State::absent) return true;
+    OfflineKey copy(kName, table, moment_ms);
+    const std::optional<Value> value = copy.keys().peek(kName);
+    if (!value || value->type != ValueType::hash) return false;
+    HashValue fields(value->bytes, 0, named_pages(copy.keys(), kName, value->bytes));
+    const LockTable locks(fields);
+    bool is_sound = true;
+    for (const AttemptLock& lock : locks.locks()) {
+        // Clients may have written the keys of a lapsed lock, and its changes must not undo that.
+        if (is_linearizable || moment_ms - lock.locked_ms < LapsedLocks::kLapseMs)
+            locks_.emplace(lock.attempt, shard);
+        if (const auto record = locks.record_of(lock.attempt)) is_sound &= add_record(lock.attempt, *record);
+    }
+    return is_sound;
+}
+
+bool PendingChanges::add_record(const AttemptId& attempt, std::string_view bytes) {
+    const std::optional<CommitRecord> record = decode_commit_record(bytes);
+    if (!record) return false;
+    for (const ShardChanges& part : *record) {
+        const std::optional<DecodedChanges> changes = decode_changes(part.payload, part.keys.size());
+        if (!changes) return false;
+        for (size_t i = 0; i < part.keys.size(); ++i) {
+            OfKey& key = committed_[{attempt, part.shard}][part.keys[i]] = {changes->time_ms};
+            for (const std::vector<std::string_view>& words : changes->keys[i].commands)
+                key.commands.emplace_back(words.begin(), words.end());
+        }
+    }
+    return true;
+}
+
+PendingChanges::ByCellName PendingChanges::by_cell_name() const {
+    ByCellName pending;
+    for (const auto& [lock, keys] : committed_)
+        if (locks_.contains(lock)) pending.insert(keys.begin(), keys.end());
+    return pending;
+}
+
+}  // namespace torc

@@ -1,0 +1,41 @@
+// The changes of cross-shard transactions that were committed at a restore's moment, but not yet applied in
+// all their shards (docs/internals/transactions.md). The restore applies them, as the cluster would have.
+//
+// One thread.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "tools/restore/past_value.h"
+#include "transaction/step.h"
+
+namespace torc {
+
+class PendingChanges {
+  public:
+    struct OfKey {
+        int64_t time_ms = 0;  // at which the transaction ran
+        std::vector<std::vector<std::string>> commands = {};
+
+        /// `earlier` is the key's value at `time_ms`.
+        PastValue apply(std::string_view key, const PastValue& earlier, const ValueTerms& terms) const;
+    };
+    using ByCellName = std::map<std::string, OfKey, std::less<>>;
+
+    /// Takes a lock table as it was at the moment. Returns false if it is damaged.
+    [[nodiscard]] bool add_table(ShardId shard, bool is_linearizable, const PastValue& table,
+                                 int64_t moment_ms);
+    /// Call it once all tables are added.
+    ByCellName by_cell_name() const;
+
+  private:
+    using Lock = std::pair<AttemptId, ShardId>;
+
+    bool add_record(const AttemptId& attempt, std::string_view bytes);
+
+    std::set<Lock> locks_;
+    std::map<Lock, ByCellName> committed_;
+};
+
+}  // namespace torc
