@@ -47,6 +47,16 @@ if(TARGET torc-server)
       --server-arg --cluster-linearizable --server-arg yes --timeout-ms 20000
       --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt
       --skip ${CMAKE_CURRENT_SOURCE_DIR}/one-coordinator.txt ${cases})
+  # All cases on five sharded nodes, where commands on several slots are transactions.
+  set(five_nodes redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes --peers 4
+    --server-arg --cluster-request-timeout --server-arg 10000 --timeout-ms 20000 --differences ${differences}
+    --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt --skip ${CMAKE_CURRENT_SOURCE_DIR}/one-coordinator.txt
+    --skip ${CMAKE_CURRENT_SOURCE_DIR}/sharded.txt)
+  torc_test(FULL NAME compat.sharded LABELS compat TIMEOUT 900
+    COMMAND ${five_nodes} --server-arg --cluster-coordinators --server-arg one
+      --skip ${CMAKE_CURRENT_SOURCE_DIR}/sharded-leaderless.txt ${cases})
+  torc_test(FULL NAME compat.sharded-linearizable LABELS compat TIMEOUT 900
+    COMMAND ${five_nodes} --server-arg --cluster-linearizable --server-arg yes ${cases})
   torc_test(NAME compat.random LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --seed 1 --count 1000)
   torc_test(FULL NAME compat.newer-commands LABELS compat TIMEOUT 900

@@ -43,6 +43,21 @@ void await_rest(const ServerProcess& node, int members) {
     }
 }
 
+bool has_spares(const ServerProcess& node) {
+    const Reply ring = ask(node, {"TORC.RING"});
+    const auto name = std::ranges::find(ring.items, "spares", &Reply::text);
+    return name != ring.items.end() && !std::next(name)->items.empty();
+}
+
+void shard_spares(const ServerProcess& node, int members) {
+    for (int tries = 0; has_spares(node); ++tries) {
+        if (tries == 120) throw Unplayable("the ring isn't sharded: " + node.last_output());
+        ask(node, {"TORC.RING", "COORDINATORS", "AUTO"});
+        std::this_thread::sleep_for(1s);
+    }
+    await_rest(node, members);
+}
+
 bool coordinates_all(const ServerProcess& node) {
     const Reply ranges = ask(node, {"CLUSTER", "SLOTS"});
     return ranges.items.size() == 1 &&
@@ -58,6 +73,7 @@ Peers::Peers(ServerProcess& first, int count, const std::string& program, std::v
                      {"--cluster-seeds", fmt::format("127.0.0.1:{}", first.port() + kBusOffset)});
     for (int i = 0; i < count; ++i) await_rest(processes_.emplace_back(program, arguments), i + 2);
     await_rest(first, count + 1);
+    if (count >= 3) shard_spares(first, count + 1);
     std::this_thread::sleep_for(3s);  // for two seconds a new coordinator asks the others first
     for (const ServerProcess& peer : processes_) others_.push_back(&peer);
     if (!coordinates_all(first)) return;
