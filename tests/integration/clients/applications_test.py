@@ -3,7 +3,10 @@
 settings. Each application knows one node's address and nothing of clusters. All three run at once, while the other
 nodes are restarted in turn, while the coordinator is killed, and after their own node has restarted.
 
-usage: applications_test.py SERVER [--rounds N]
+With `--ring sharded` they run on five nodes, through a join and a drain too. With `--ring growing` three nodes become
+six, and three again.
+
+usage: applications_test.py SERVER [--rounds N] [--ring sharded | growing] [--linearizable]
 """
 import argparse
 import collections
@@ -15,7 +18,7 @@ import sys
 import threading
 import time
 
-from harness.cluster import default_cluster
+from harness.cluster import default_cluster, sharded_cluster
 from harness.node import Workplace, die_with_parent
 from harness.wait import wait_for
 
@@ -153,17 +156,58 @@ def play(cluster, own, others, apps, rounds):
     check("own node restarted", apps, undisturbed=False)
 
 
+def play_sharded(cluster, apps):
+    under_load(apps, lambda: time.sleep(1))
+    check("first jobs", apps, undisturbed=True)
+    under_load(apps, lambda: cluster.change_members(cluster.nodes[1:]))
+    check("rolling restart, join and drain", apps, undisturbed=True)
+    under_load(apps, lambda: cluster.restart(cluster.nodes[1:], kill=True))
+    check("each other node killed", apps, undisturbed=False)
+
+
+def play_growing(cluster, apps):
+    def grow():
+        cluster.form(3, seconds=180)
+        cluster.nodes[0].call("TORC.RING", "COORDINATORS", "AUTO")
+        wait_for("the spares have their shares", lambda: not cluster.nodes[0].ring()["spares"], 180)
+        cluster.wait_settled(seconds=180)
+
+    under_load(apps, lambda: None)
+    check("three nodes", apps, undisturbed=True)
+    under_load(apps, grow)
+    check("growing to six", apps, undisturbed=True)
+    ranges = cluster.nodes[0].call("CLUSTER", "SLOTS")
+    shares = [sum(last - first + 1 for first, last, *owners in ranges if node.port in (owner[1] for owner in owners)) / 16384
+              for node in cluster.nodes]
+    print("shares of the slots:", " ".join(f"{share:.2f}" for share in shares))
+    assert all(0.4 < share < 0.6 for share in shares), shares
+    under_load(apps, lambda: [cluster.drain(node) for node in cluster.nodes[3:]])
+    check("shrinking to three", apps, undisturbed=True)
+    cluster.coordinator()
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("server")
     parser.add_argument("--rounds", type=int, default=1)
+    parser.add_argument("--ring", choices=["sharded", "growing"])
+    parser.add_argument("--linearizable", action="store_true")
     arguments = parser.parse_args()
     with Workplace("applications") as root:
-        cluster, own, others = default_cluster(os.path.abspath(arguments.server), root)
+        server = os.path.abspath(arguments.server)
+        if arguments.ring:
+            cluster = sharded_cluster(server, root, nodes=5 if arguments.ring == "sharded" else 3,
+                                      linearizable=arguments.linearizable)
+            own, others = None, cluster.nodes
+        else:
+            cluster, own, others = default_cluster(server, root)
         apps = []
         try:
             apps += [Application(name, root, others[0].port) for name in PROGRAMS]
-            play(cluster, own, others, apps, arguments.rounds)
+            if arguments.ring:
+                (play_sharded if arguments.ring == "sharded" else play_growing)(cluster, apps)
+            else:
+                play(cluster, own, others, apps, arguments.rounds)
             cluster.check_alive()
         finally:
             for app in apps:

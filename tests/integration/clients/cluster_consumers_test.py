@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The Node.js packages of consumers/ (BullMQ, Bee-Queue, sessions, locks and more) on three nodes with default
-settings, while the coordinator is killed and while the other nodes are restarted in turn.
+"""The Node.js packages of consumers/ (BullMQ, Bee-Queue, sessions, locks and more) on three or five nodes with
+default settings, while the coordinator is killed and while the other nodes are restarted in turn.
 
 usage: cluster_consumers_test.py SERVER [TEST ...]
 """
@@ -11,7 +11,7 @@ import sys
 import time
 import unittest
 
-from harness.cluster import default_cluster
+from harness.cluster import default_cluster, sharded_cluster, tag_of
 from harness.node import Workplace
 from harness.wait import wait_for
 
@@ -20,11 +20,16 @@ SERVER = None
 
 
 class NodeConsumers(unittest.TestCase):
-    def run_consumers(self, disturb, **environment):
+    def run_consumers(self, disturb, is_sharded=False, **environment):
         with Workplace("consumers") as root, open(os.path.join(root, "consumers.log"), "w+") as log:
-            cluster, own, others = default_cluster(SERVER, root, "--notify-keyspace-events", "Ex")
+            if is_sharded:
+                cluster = sharded_cluster(SERVER, root, "--notify-keyspace-events", "Ex")
+                own, *others = cluster.nodes
+                environment["TORC_OWN_TAG"] = tag_of(own, "visit")
+            else:
+                cluster, own, others = default_cluster(SERVER, root, "--notify-keyspace-events", "Ex")
+                cluster.switch_to(others[0])
             self.addCleanup(cluster.stop)
-            cluster.switch_to(others[0])
             work = subprocess.Popen([CONSUMERS], stdout=log, stderr=subprocess.STDOUT,
                                     env={**os.environ, "TORC_PORT": str(own.port), **environment})
             self.addCleanup(work.kill)
@@ -41,6 +46,12 @@ class NodeConsumers(unittest.TestCase):
 
     def test_a_rolling_restart_causes_no_error(self):
         self.run_consumers(lambda cluster, others: cluster.restart(others))
+
+    def test_one_of_five_nodes_dies(self):
+        self.run_consumers(lambda cluster, others: cluster.restart(others[:1], kill=True), True, TORC_NODE_DIES="1")
+
+    def test_five_nodes_restart_join_and_drain_without_an_error(self):
+        self.run_consumers(lambda cluster, others: cluster.change_members(others), True)
 
 
 if __name__ == "__main__":

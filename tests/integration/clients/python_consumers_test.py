@@ -15,7 +15,7 @@ import unittest
 import redis
 
 from harness.cases import EndingTestCase
-from harness.cluster import default_cluster
+from harness.cluster import default_cluster, sharded_cluster
 from harness.node import Node, Workplace
 from harness.wait import wait_for
 
@@ -143,6 +143,24 @@ class PythonConsumersInARollingRestart(PythonConsumersOnACluster):
 
     def crash(self):
         self.cluster.restart(self.others)
+
+
+class PythonConsumersOnFiveNodes(PythonConsumersOnACluster):
+    @classmethod
+    def start_servers(cls):
+        cls.cluster = sharded_cluster(SERVER, cls.directory)
+        cls.addClassCleanup(cls.cluster.stop)
+        return cls.cluster.nodes[0]
+
+    def crash(self):
+        self.cluster.restart(self.cluster.nodes[1:2], kill=True)
+
+
+class PythonConsumersOnChangingNodes(PythonConsumersOnFiveNodes):
+    ends_workers = False
+
+    def crash(self):
+        self.cluster.change_members(self.cluster.nodes[1:])
 
 
 if __name__ == "__main__":

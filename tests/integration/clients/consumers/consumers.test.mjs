@@ -260,8 +260,10 @@ test("node-redis and expired events: who listens hears a session end", async () 
   const listener = await nodeRedis();
   const ended = [];
   await listener.subscribe("__keyevent@0__:expired", (key) => ended.push(key));
-  await client.set("visit:1", "x", { PX: 100 });
-  await until(() => ended.includes("visit:1"), "the first session ends");
+  // A node of a sharded ring publishes the events of its own slots.
+  const first = `${process.env.TORC_OWN_TAG ?? "visit"}:1`;
+  await client.set(first, "x", { PX: 100 });
+  await until(() => ended.includes(first), "the first session ends");
   await server.restart();
   let number = 2;
   await until(async () => {
