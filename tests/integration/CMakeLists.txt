@@ -174,6 +174,7 @@ torc_test(NAME process.third_release LABELS process TIMEOUT 120 COMMAND ${python
 # scripts/build-releases builds the earlier servers.
 foreach(commit 3237240 3a1253d 2e24f33)
   torc_test(FULL NAME process.upgrade_from_${commit} LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/${commit}/torc-server ${server})
+  torc_test(FULL NAME process.upgrade_transactions_${commit} LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/transactions_upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/${commit}/torc-server ${server})
 endforeach()
 torc_test(FULL NAME process.upgrade_linearizable LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${server} with_linearizable_keys)
 torc_test(FULL NAME process.upgrade_admission LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/admission_upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${server})
