@@ -42,7 +42,7 @@ set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.Cos
 set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAlgebra*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
-    SentinelOnARing.* */CrossShard.ALevel* */CrossShard.AFrozen* */CrossShard.*ACoordinatorDies*
+    SentinelOnARing.* */CrossShard.ALevel* */CrossShard.AFrozen* */CrossShard.*ACoordinatorDies* GrownRing.*
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     OtherModes/LargeFrames.* Common/LongTransfers.*

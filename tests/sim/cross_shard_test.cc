@@ -19,6 +19,7 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
         x_ = std::ranges::min(keys_of({1, 3}, 20), {}, key_slot);
         y_ = std::ranges::max(keys_of({2, 4}, 20), {}, key_slot);
         move_ = fmt::format("LMOVE {} {} LEFT LEFT", x_, y_);
+        ask(0, move_);  // the first write of a lock table counts as more than one change
     }
 
     static bool is_linearizable() { return GetParam(); }
@@ -135,6 +136,19 @@ TEST_P(CrossShard, LocksAreHiddenAndHoldBackWritesAndFlushes) {
     EXPECT_EQ(lengths(), "00");
 }
 
+TEST_P(CrossShard, AReadOfBothKeysNeverSeesHalfAMove) {
+    const Connection reader = connect(4), mover = connect(0);
+    for (int64_t delay_us = 0; delay_us < 4000; delay_us += 200) {
+        ask(mover, {"DEL " + y_, "RPUSH " + x_ + " job"});
+        ask(reader, {"MULTI", "LLEN " + x_, "LLEN " + y_});
+        write(mover, {move_});
+        cluster_.run_for(delay_us);
+        EXPECT_THAT(ask(reader, {"EXEC"}), testing::AnyOf("*2\r\n:1\r\n:0\r\n", "*2\r\n:0\r\n:1\r\n"))
+            << delay_us;
+        ASSERT_EQ(read(mover), bulk("job"));
+    }
+}
+
 TEST_P(CrossShard, ABlockingPopMissesNoPush) {
     const Connection consumer = connect(0), producer = connect(2);
     for (int64_t delay_us = 0; delay_us < 3000; delay_us += 100) {
@@ -158,6 +172,28 @@ TEST_P(CrossShard, ALevelSwitchWaitsForATransaction) {
 
 INSTANTIATE_TEST_SUITE_P(Leaderless, CrossShard, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Linearizable, CrossShard, testing::Values(true));
+
+class GrownRing : public LeaderClientsFixture {
+  protected:
+    GrownRing() : LeaderClientsFixture({.threads = 2, .directives = {"--cluster-coordinators", "one"}}, 4) {}
+};
+
+TEST_F(GrownRing, OnlyOneHalfHandsOutAJob) {
+    ASSERT_EQ(ask(0, "TORC.RING COORDINATORS AUTO"), "+OK\r\n");
+    ASSERT_TRUE(run_until(60 * kS, [&] { return !ring(0).has_spares() && !ring(0).move; }));
+    cluster_.run_for(10 * kS);
+    const std::string queue = keys_of({0, 1, 2}, 1).front();
+    ASSERT_EQ(ask(0, "RPUSH " + queue + " job"), ":1\r\n");
+    for (const unsigned one : {0U, 1U}) {
+        for (const unsigned other : {2U, 3U}) {
+            cluster_.net.cut(one, other, true);
+            cluster_.net.cut(other, one, true);
+        }
+    }
+    cluster_.run_for(15 * kS);
+    EXPECT_THAT(ask(2, "LPOP " + queue), testing::StartsWith("-NOREPLICAS"));
+    EXPECT_EQ(ask(0, "LPOP " + queue), bulk("job"));
+}
 
 }  // namespace
 }  // namespace torc

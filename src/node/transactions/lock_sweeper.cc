@@ -7,6 +7,9 @@ namespace torc {
 namespace {
 
 constexpr int64_t kSweepIntervalMs = 100, kLockCheckIntervalMs = 200;
+/// The margin allows for the clock of the node that has stamped the lock. A lapse can't wait for the recovery
+/// to fail, because the commands that wait for the lock extend this node's timeouts.
+constexpr int64_t kLapseAfterMs = LapsedLocks::kLapseMs + 500;
 /// An abort mark whose executor never answers is dropped after this.
 constexpr int64_t kAbortMarkLifeMs = 3'600'000;
 
@@ -30,6 +33,9 @@ void LockSweeper::on_timer() {
         } else if (now_ms >= one.next_check_ms && !std::exchange(one.is_being_checked, true)) {
             sender_.ping(at->first, [this, id = at->first](StepSender::Ping answer) { on_ping(id, answer); });
         }
+        if (one.abandoned_at_ms && !one.attempt.is_linearizable &&
+            now_ms - *one.abandoned_at_ms >= kLapseAfterMs)
+            lapse(one);
         at = is_gone ? suspects_.erase(at) : std::next(at);
     }
 }
@@ -71,33 +77,29 @@ void LockSweeper::on_ping(const AttemptId& id, StepSender::Ping answer) {
     Suspect& one = suspects_.at(id);
     if (answer == StepSender::Ping::running) {
         one.running_at_ms = peers_.clock.now_ms();
-        return end_check(id, false);
+        one.abandoned_at_ms.reset();
+        return end_check(id);
     }
+    if (!one.abandoned_at_ms) one.abandoned_at_ms = peers_.clock.now_ms();
     const SharedStepPort port = sender_.port(Consistency::local_quorum);
     if (!one.locked.empty()) {
         return recover_attempt(port, one.attempt, one.locked, [this, id](bool has_succeeded) {
             peers_.cluster.transactions->counters.recovered += has_succeeded ? 1 : 0;
-            end_check(id, !has_succeeded);
+            end_check(id);
         });
     }
     const bool is_needed = answer == StepSender::Ping::unanswered &&
                            peers_.plans.topology().peer(id.node) != nullptr &&
                            peers_.clock.now_ms() - one.running_at_ms < kAbortMarkLifeMs;
-    if (one.leftovers.empty() || is_needed) return end_check(id, false);
+    if (one.leftovers.empty() || is_needed) return end_check(id);
     port->send(one.attempt.step(StepKind::forget, one.leftovers.front()),
-               [this, id](const StepReply&) { end_check(id, false); });
+               [this, id](const StepReply&) { end_check(id); });
 }
 
-void LockSweeper::end_check(const AttemptId& id, bool has_failed) {
+void LockSweeper::end_check(const AttemptId& id) {
     Suspect& one = suspects_.at(id);
     one.is_being_checked = false;
     one.next_check_ms = peers_.clock.now_ms() + kLockCheckIntervalMs;
-    const bool may_lapse = !one.attempt.is_linearizable;
-    // The margin allows for the clock of the node that has stamped the lock.
-    constexpr int64_t kMarginMs = 500;
-    if (has_failed && may_lapse &&
-        peers_.clock.now_ms() - one.running_at_ms >= LapsedLocks::kLapseMs + kMarginMs)
-        lapse(one);
 }
 
 void LockSweeper::lapse(Suspect& suspect) {

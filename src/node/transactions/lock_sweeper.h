@@ -29,6 +29,7 @@ class LockSweeper {
         std::vector<ShardId> locked = {}, leftovers = {};  // as of the last sweep
         std::vector<ShardId> lapsed = {};
         int64_t running_at_ms = 0;  // when it was first seen, or its executor last answered for it
+        std::optional<int64_t> abandoned_at_ms = std::nullopt;  // when its recovery began
         int64_t next_check_ms = 0;
         bool is_being_checked = false;
     };
@@ -36,7 +37,7 @@ class LockSweeper {
     void sweep(ShardId shard);
     Suspect& suspect(const AttemptId& id, bool is_linearizable);
     void on_ping(const AttemptId& id, StepSender::Ping answer);
-    void end_check(const AttemptId& id, bool has_failed);
+    void end_check(const AttemptId& id);
     void lapse(Suspect& suspect);
 
     WorkerCore& worker_;
