@@ -13,10 +13,12 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/config/config.h"
 #include "cluster/wire/slots.h"
 #include "commands/call.h"
 #include "commands/command_table.h"
 #include "commands/keyspace.h"
+#include "commands/node_view.h"
 
 namespace torc::testing {
 

@@ -177,8 +177,8 @@ def play_growing(cluster, apps):
     under_load(apps, grow)
     check("growing to six", apps, undisturbed=True)
     ranges = cluster.nodes[0].call("CLUSTER", "SLOTS")
-    shares = [sum(last - first + 1 for first, last, *owners in ranges if node.port in (owner[1] for owner in owners)) / 16384
-              for node in cluster.nodes]
+    shares = [sum(last - first + 1 for first, last, *owners in ranges if node.port in (owner[1] for owner in owners))
+              / 16384 for node in cluster.nodes]
     print("shares of the slots:", " ".join(f"{share:.2f}" for share in shares))
     assert all(0.4 < share < 0.6 for share in shares), shares
     under_load(apps, lambda: [cluster.drain(node) for node in cluster.nodes[3:]])

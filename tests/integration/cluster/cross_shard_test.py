@@ -39,7 +39,8 @@ TEMPLATES = """
     XACK $X g $30-0 | XPENDING $X g | XDEL $X $3000-0 | XRANGE $X $3000 + COUNT 2 | COPY $X $X REPLACE
     PFADD $P $999 | PFMERGE $P $P $P | PFCOUNT $P $P | BF.ADD $B $99 | BF.EXISTS $B $99 | COPY $B $B REPLACE
     JSON.ARRAPPEND $J .a $9 | JSON.MGET $J $J .a[-1] | COPY $J $J REPLACE
-    PEXPIREAT $L $FAR | PERSIST $L | PEXPIRETIME $L | MOVE $N 1 | COPY $H $H DB 1 REPLACE | LPUSH $H wrong | EXISTS $N $L
+    PEXPIREAT $L $FAR | PERSIST $L | PEXPIRETIME $L | MOVE $N 1 | COPY $H $H DB 1 REPLACE
+    LPUSH $H wrong | EXISTS $N $L
 """
 READS = {"K": "GET", "N": "GET", "L": "LRANGE 0 -1", "H": "HGETALL", "S": "SMEMBERS", "Z": "ZRANGE 0 -1 WITHSCORES",
          "X": "XRANGE - +", "P": "PFCOUNT", "B": "BF.CARD", "J": "JSON.GET"}
@@ -63,7 +64,9 @@ def first_values():
 def random_command(rng):
     def fill(match):
         name = match[1]
-        return str(FAR if name == "FAR" else rng.randrange(int(name)) if name.isdigit() else name + str(rng.randrange(3)))
+        if name.isdigit():
+            return str(rng.randrange(int(name)))
+        return str(FAR) if name == "FAR" else name + str(rng.randrange(3))
 
     return re.sub(r"\$(FAR|[A-Z]|\d+)", fill, rng.choice(re.split(r"[|\n]", TEMPLATES.strip()))).split()
 
@@ -72,6 +75,10 @@ def comparable(reply):
     if isinstance(reply, list):
         return [comparable(item) for item in reply]
     return str(reply) if isinstance(reply, ErrorReply) else reply
+
+
+def transaction(client, *commands):
+    return client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
 
 
 class Leaderless(EndingTestCase):
@@ -111,7 +118,8 @@ class Leaderless(EndingTestCase):
         rng = random.Random(1)
 
         def compare(commands, shape=comparable):
-            self.assertEqual(shape(rng.choice(self.clients).pipeline(commands)), shape(single.pipeline(commands)), commands)
+            replies = rng.choice(self.clients).pipeline(commands)
+            self.assertEqual(shape(replies), shape(single.pipeline(commands)), commands)
 
         for _ in range(3):
             for command in [("FLUSHALL",), *first_values()]:
@@ -135,7 +143,7 @@ class Leaderless(EndingTestCase):
             for _ in range(30):
                 one, two, three = rng.sample(accounts, 3)
                 client.call("EVAL", script, 1, one, two)
-                self.assertIsInstance(client.pipeline([("MULTI",), ("DECR", two), ("INCR", three), ("EXEC",)])[-1], list)
+                self.assertIsInstance(transaction(client, ("DECR", two), ("INCR", three)), list)
                 balances.update({one: -1, three: 1})
                 seen = client.pipeline([("MULTI",), ("MGET", *accounts), ("EXEC",)])[-1][0]
                 self.assertEqual(sum(int(balance or 0) for balance in seen), 0)
@@ -147,13 +155,14 @@ class Leaderless(EndingTestCase):
                          [sum(share[account] for share in shares) for account in accounts])
 
     def test_watch_notices_each_change_and_nothing_else(self):
-        for watched, change, runs in [("a", [], True), ("ab", [("SET", "other", 1)], True), ("a", [("SET", "a", 1)], False),
-                                      ("ab", [("SET", "b", 1), ("DEL", "b")], False), ("ab", [("RENAME", "a", "x")], False)]:
+        for watched, change, runs in [("a", [], True), ("ab", [("SET", "other", 1)], True),
+                                      ("a", [("SET", "a", 1)], False), ("ab", [("SET", "b", 1), ("DEL", "b")], False),
+                                      ("ab", [("RENAME", "a", "x")], False)]:
             with self.subTest(change=change):
                 self.client.call("SET", "a", 1)
                 self.client.call("WATCH", *watched)
                 self.clients[1].pipeline(change)
-                self.assertEqual(self.client.pipeline([("MULTI",), ("SET", "c", 1), ("EXEC",)])[-1], [b"OK"] if runs else None)
+                self.assertEqual(transaction(self.client, ("SET", "c", 1)), [b"OK"] if runs else None)
 
     def test_blocked_clients_are_served_in_their_order(self):
         for client, keys in zip(self.clients[1:], ["ab", "b", "cb", "ba"]):
@@ -195,8 +204,8 @@ class Leaderless(EndingTestCase):
         self.assertEqual(self.client.call("EVAL", "return redis.call('DEL', 'a', 'b')", 0), 2)
 
     def test_functions_are_not_changed_after_a_script(self):
-        replies = self.client.pipeline([("MULTI",), ("EVAL", "return 1", 2, "a", "b"), ("FUNCTION", "FLUSH"), ("EXEC",)])
-        self.assertIn("can't change functions", str(replies[-1]))
+        reply = transaction(self.client, ("EVAL", "return 1", 2, "a", "b"), ("FUNCTION", "FLUSH"))
+        self.assertIn("can't change functions", str(reply))
 
     def test_a_blocked_command_ends_without_taking_anything(self):
         began = time.monotonic()
@@ -225,7 +234,7 @@ class Leaderless(EndingTestCase):
                   "for _, key in ipairs(redis.call('KEYS', 'old*')) do sum = sum + redis.call('GET', key) end "
                   "return {sum, redis.call('DBSIZE')}")
         self.assertEqual(self.client.call("EVAL", script, 0), [sum(range(300)) + 999, 300])
-        self.client.pipeline([("MULTI",), ("FLUSHDB",), ("SET", "only", 1), ("EXEC",)])
+        transaction(self.client, ("FLUSHDB",), ("SET", "only", 1))
         self.assertEqual(self.client.call("KEYS", "*"), [b"only"])
 
     def test_a_script_that_runs_again_has_its_effects_once(self):
@@ -237,17 +246,20 @@ class Leaderless(EndingTestCase):
                   "redis.call('INCR', key) return key")
         self.assertEqual(self.client.call("GET", self.client.call("EVAL", script, 0)), b"1")
         self.client.call("PUBLISH", "news", "end")
-        self.assertEqual([listener.read()[2], listener.read()[2], self.client.call("SCARD", "set")], [b"once", b"end", 999])
+        self.assertEqual([listener.read()[2], listener.read()[2]], [b"once", b"end"])
+        self.assertEqual(self.client.call("SCARD", "set"), 999)
 
     def test_a_pipeline_keeps_its_order_around_a_script_with_undeclared_keys(self):
         script = "redis.call('INCR', 'other') return redis.call('INCR', KEYS[1])"
         for client in self.clients:
-            replies = client.pipeline([("SET", "n", 0), *[("EVAL", script, 1, "n"), ("INCR", "n")] * 3, ("GETDEL", "other")])
+            increments = [("EVAL", script, 1, "n"), ("INCR", "n")] * 3
+            replies = client.pipeline([("SET", "n", 0), *increments, ("GETDEL", "other")])
             self.assertEqual(replies, [b"OK", 1, 2, 3, 4, 5, 6, b"3"])
 
     def test_wait_counts_the_replicas_of_a_transaction(self):
         for number, client in enumerate(self.clients):
-            self.assertEqual(client.pipeline([("MSETNX", f"a{number}", 1, f"b{number}", 1), ("WAIT", 2, 20_000)]), [1, 2])
+            replies = client.pipeline([("MSETNX", f"a{number}", 1, f"b{number}", 1), ("WAIT", 2, 20_000)])
+            self.assertEqual(replies, [1, 2])
 
 
 class Linearizable(Leaderless):
