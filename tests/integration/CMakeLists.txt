@@ -211,7 +211,7 @@ torc_test(NAME process.doctor LABELS process TIMEOUT 300 COMMAND ${python} ${her
 torc_test(FULL NAME process.admin_commands LABELS process TIMEOUT 300 COMMAND ${python} ${here}/operations/admin_commands_test.py ${server})
 torc_test(FULL NAME process.lost_directory LABELS process TIMEOUT 400 COMMAND ${python} ${here}/operations/lost_directory_test.py ${server})
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND ${python} ${here}/operations/package_test.py ${CMAKE_BINARY_DIR})
-torc_test(FULL NAME process.profiled_package LABELS process TIMEOUT 5400 COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && scripts/package && ${python} tests/integration/operations/package_test.py \"$PWD/build/profiled\"")
+torc_test(FULL NAME process.profiled_package LABELS process TIMEOUT 5400 COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && scripts/release && ${python} tests/integration/operations/package_test.py \"$PWD/build/profiled\" && ${python} tests/integration/operations/release_test.py build/dist")
 torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND ${python} ${here}/operations/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
 set(kubernetes_test ${python} ${here}/operations/kubernetes_test.py ${server} ${tool})
 torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernetes_test} -k volume -k caught_up)
