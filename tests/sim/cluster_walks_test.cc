@@ -35,6 +35,11 @@ class ClusterWalks : public SimClusterFixture {
         EXPECT_TRUE(run_until([&] { return reply->ends_with(kEnd); })) << lines;
         return reply->substr(0, reply->rfind(kEnd));
     }
+    void form_without_transactions(unsigned count) {
+        form(count);
+        ASSERT_EQ(call(0, "TORC.RING COORDINATORS ALL"), "+OK\r\n");
+        cluster_.run_for(2 * kS);
+    }
     /// Returns the replies of all steps, or the first error.
     std::string scan(unsigned machine) {
         std::string replies, cursor = "0";
@@ -61,9 +66,7 @@ class ClusterWalks : public SimClusterFixture {
 };
 
 TEST_F(ClusterWalks, AShardedRingRefusesWhatNoCopyCanAnswer) {
-    form(5);
-    ASSERT_EQ(call(0, "TORC.RING COORDINATORS ALL"), "+OK\r\n");
-    cluster_.run_for(2 * kS);
+    form_without_transactions(5);
     add_sorted_names("");
     const std::string sorted = add_sorted_names("{t}");
     for (const char* const command :
@@ -106,7 +109,7 @@ TEST_F(ClusterWalks, WalksWaitForAReplicaThatIsInSync) {
 }
 
 TEST_F(ClusterWalks, KeysOfOtherNodesStayUntilTheCommandHasRun) {
-    form(4);
+    form_without_transactions(4);
     std::string adds = "PING", sources;
     for (int i = 0; i < 300; ++i) {
         adds += fmt::format("\r\nSADD set{0} {0}", i);
