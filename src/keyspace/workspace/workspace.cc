@@ -95,9 +95,11 @@ std::vector<std::string> Workspace::key_names() const {
 }
 
 PrivatePages& Workspace::pages(uint64_t collection) {
-    PrivatePages& found = pages_.at(collection);
-    opened_.insert(&found);
-    return found;
+    // A command may ask before it checks the type, and a string's bytes may look like a reference to pages.
+    const auto found = pages_.find(collection);
+    if (found == pages_.end()) return new_pages();
+    opened_.insert(&found->second);
+    return found->second;
 }
 
 PrivatePages& Workspace::new_pages(const PrivatePages* original) {

@@ -197,6 +197,11 @@ class Leaderless(EndingTestCase):
         self.client.pipeline([("XADD", "a", "*", "field", "x" * 100)] * 100)
         self.assertEqual(self.client.pipeline([("RENAME", "a", "b"), ("XLEN", "b")]), [b"OK", 100])
 
+    def test_a_string_that_looks_like_a_large_value_is_a_string(self):
+        self.client.call("SET", "a", "1" * 20)
+        union, payload = transaction(self.client, ("ZUNIONSTORE", "b", 1, "a"), ("DUMP", "a"))
+        self.assertEqual([union.code, payload], ["WRONGTYPE", self.client.call("DUMP", "a")])
+
     def test_above_maxmemory_a_transaction_may_delete_but_not_add(self):
         self.client.call("MSET", "a", 1, "b", 2)
         self.configure("maxmemory", 1)
