@@ -10,7 +10,10 @@ namespace {
 class CrossShard : public LeaderClientsFixture, public testing::WithParamInterface<bool> {
   protected:
     CrossShard()
-        : LeaderClientsFixture({.anti_entropy_seconds = 60, .threads = 2, .waits_for_groups = GetParam()},
+        : LeaderClientsFixture({.anti_entropy_seconds = 60,
+                                .threads = 2,
+                                .varies_paging = false,
+                                .waits_for_groups = GetParam()},
                                5) {
         if (is_linearizable()) {
             EXPECT_EQ(ask(0, "TORC.RING LINEARIZABLE ADD key"), "+OK\r\n");
@@ -19,7 +22,6 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
         x_ = std::ranges::min(keys_of({1, 3}, 20), {}, key_slot);
         y_ = std::ranges::max(keys_of({2, 4}, 20), {}, key_slot);
         move_ = fmt::format("LMOVE {} {} LEFT LEFT", x_, y_);
-        ask(0, move_);  // the first write of a lock table counts as more than one change
     }
 
     static bool is_linearizable() { return GetParam(); }
@@ -31,8 +33,9 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
         cluster_.run_for(3 * kS);
     }
 
-    /// The writes that the two coordinators have made to their lock tables.
-    uint64_t steps_taken() {
+    /// Grows with each step that the two coordinators write to their lock tables. Moving a table into pages
+    /// would count too.
+    uint64_t table_changes() {
         return core(1).transactions->shards.changes(shard_of(key_slot(x_))) +
                core(2).transactions->shards.changes(shard_of(key_slot(y_)));
     }
@@ -41,10 +44,13 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
     Connection begin_move(uint64_t steps) {
         ask(connect(0), {"DEL " + x_, "DEL " + y_, "RPUSH " + x_ + " job"});
         const Connection client = connect(0);
-        const uint64_t end = steps_taken() + steps;
         write(client, {move_});
-        for (int i = 0; i < 100'000 && steps_taken() < end; ++i) cluster_.run_for(5);
-        EXPECT_EQ(steps_taken(), end);
+        for (int i = 0; i < 100'000 && steps != 0; ++i) {
+            const uint64_t before = table_changes();
+            cluster_.run_for(5);
+            if (table_changes() != before) --steps;
+        }
+        EXPECT_EQ(steps, 0);
         return client;
     }
 
