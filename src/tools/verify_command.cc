@@ -84,7 +84,8 @@ Result<void> probe_nodes(VerifyPlan& plan) {
     for (const ServerAddress& address : plan.nodes) {
         const auto ring = probe_node(plan, address);
         if (!ring) return fail(ring.error());
-        plan.hash_tags = (*ring)["coordinators"].text != "one" && (*ring)["transactions"].text != "yes";
+        plan.is_sharded = (*ring)["coordinators"].text != "one";
+        plan.hash_tags = plan.is_sharded && (*ring)["transactions"].text != "yes";
         warns = is_leaderless(*ring, plan.prefix);
     }
     if (warns)

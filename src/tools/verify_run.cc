@@ -33,6 +33,7 @@ class Run {
         : plan_(plan),
           rotation_({.prefix = plan.prefix,
                      .hash_tags = plan.hash_tags,
+                     .is_sharded = plan.is_sharded,
                      .sets_per_model = 1 + client_count() / 16,
                      .rest_us = 10 * kSecondUs},
                     secure_random_seed()),

@@ -15,7 +15,7 @@ struct VerifyPlan {
     std::vector<ServerAddress> nodes;
     std::string user;
     std::string prefix;  // of this run's keys
-    bool hash_tags = true;
+    bool hash_tags = true, is_sharded = false;
     unsigned seconds = 60;
     unsigned clients_per_node = 4;
     unsigned timeout_seconds = 15;  // a client then gives up its connection

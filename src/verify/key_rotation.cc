@@ -20,6 +20,11 @@ bool is_final_read(const KeysInUse& keys) {
     return last.request.kind->name == "read-all" && last.result.effect == Effect::applied;
 }
 
+/// Later commands wait for a script, or a transaction on several slots (docs/cluster/clients.md#pipelines).
+bool holds_up_pipeline(const RequestKind& kind) {
+    return !kind.script.empty() || kind.commands.starts_with("MULTI");
+}
+
 bool found_nothing(const RecordedOperation& read) {
     Numbers no_keys;
     return read.request.kind->apply(read.request, no_keys) == read.result.reply;
@@ -68,9 +73,11 @@ KeyAssignment KeyRotation::assign_work(int64_t now_us) {
         if (const RequestKind* fill = model.find("fill")) requests.push_back(make_request(*keys, *fill));
     }
     const uint64_t count = rng_.one_in(4) ? 2 + rng_.below(kMaxPipeline - 1) : 1;
+    const bool spans_shards = options_.is_sharded && !options_.hash_tags && model.keys > 1;
     while (requests.size() < count) {
         requests.push_back(make_request(*keys, choose_kind(model)));
-        if (!requests.back().kind->followed_by.empty()) break;
+        const RequestKind& kind = *requests.back().kind;
+        if (!kind.followed_by.empty() || (spans_shards && !holds_up_pipeline(kind))) break;
     }
     ++keys->clients;
     return {keys, std::move(requests)};

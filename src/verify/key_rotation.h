@@ -45,6 +45,7 @@ class KeyRotation {
     struct Options {
         std::string prefix = {};  // of all keys. No key with this prefix may exist yet
         bool hash_tags = true;    // keys that are used together are in one slot
+        bool is_sharded = false;  // pipelined commands on different slots may overtake each other
         unsigned sets_per_model = 1;
         unsigned operations_per_set = 100;
         int64_t rest_us = 3'000'000;

@@ -128,6 +128,7 @@ torc_test(FULL NAME process.linearizable_more LABELS process TIMEOUT 600 COMMAND
 set(linearizable_soak ${python} ${here}/linearizable/linearizable_soak.py ${server} ${tool})
 torc_test(FULL NAME process.linearizable_soak LABELS process TIMEOUT 600 COMMAND ${linearizable_soak})
 torc_test(FULL NAME process.linearizable_soak_sharded LABELS process TIMEOUT 600 COMMAND ${linearizable_soak} --sharded)
+torc_test(FULL NAME process.linearizable_soak_transactions LABELS process TIMEOUT 600 COMMAND ${linearizable_soak} --transactions)
 
 # ---- migration: replication, imports, exports and MIGRATE
 torc_test(NAME process.import LABELS process TIMEOUT 300 COMMAND ${python} ${here}/migration/import_test.py ${server} ${tool})

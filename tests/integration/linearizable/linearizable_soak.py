@@ -2,7 +2,7 @@
 """`torc verify` judges a linearizable cluster of real nodes while they are killed, frozen and cut off. The data is
 larger than memory, and a node joins and another is drained on the way.
 
-usage: linearizable_soak.py SERVER TORC [--seconds 60] [--seed 1] [--sharded] [--clients 2]
+usage: linearizable_soak.py SERVER TORC [--seconds 60] [--seed 1] [--sharded | --transactions] [--clients 2]
 """
 import argparse
 import collections
@@ -128,7 +128,8 @@ class Faults:
         node = self.cluster.nodes[2]
         self.cluster.wait_settled(seconds=180)
         node.call("TORC.DRAIN")
-        wait_for("the drained node has left", lambda: len(self.cluster.nodes[0].ring()["members"]) == 3, 180)
+        staying = len(self.cluster.nodes) - 1
+        wait_for("the drained node has left", lambda: len(self.cluster.nodes[0].ring()["members"]) == staying, 180)
         self.cluster.remove(node)  # it goes on forwarding for its clients
         self.counts["drain"] += 1
         return node
@@ -146,6 +147,11 @@ class Faults:
 def soak(options, cluster, network):
     faults = Faults(cluster, network, random.Random(options.seed))
     first_nodes = [faults.add_node() for _ in range(3)]
+    if options.transactions:
+        first_nodes.append(faults.add_node())
+        cluster.wait_settled()
+        first_nodes[0].call("TORC.RING", "COORDINATORS", "AUTO")
+        wait_for("the spare has its share", lambda: not first_nodes[0].ring()["spares"], 180)
     cluster.wait_settled()
     cold = ColdWriter(cluster.nodes, random.Random(options.seed))
     cold.start()
@@ -182,8 +188,10 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--clients", type=int, default=2, help="of each node")
     parser.add_argument("--sharded", action="store_true")
+    parser.add_argument("--transactions", action="store_true", help="shard four nodes, and use no hash tags")
     options = parser.parse_args()
-    directives = ["--cluster-linearizable", "yes", "--protected-mode", "no", "--maxmemory", MEMORY[options.sharded],
+    memory = MEMORY[options.sharded or options.transactions]
+    directives = ["--cluster-linearizable", "yes", "--protected-mode", "no", "--maxmemory", memory,
                   *(["--cluster-coordinators", "all"] if options.sharded else [])]
     with Workplace("linearizable-soak") as root, Network() as network:
         cluster = Cluster(options.server, root, directives)
