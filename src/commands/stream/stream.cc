@@ -236,14 +236,15 @@ void xadd(Call& call) {
     const size_t words = call.args.size() - std::min(i + 1, call.args.size());
     const std::string_view id_word = i < call.args.size() ? call.args[i] : std::string_view();
     const bool lacks_id = i >= call.args.size();
-    if (!lacks_id && id_word != "*" && !id_word.ends_with("-*") && !parse_stream_id(id_word))
-        return call.reply.error(kBadStreamId);
+    const bool has_full_id = !lacks_id && id_word != "*" && !id_word.ends_with("-*");
+    const auto full_id = has_full_id ? parse_stream_id(id_word) : std::nullopt;
+    if (has_full_id && !full_id) return call.reply.error(kBadStreamId);
     if (!lacks_id && idempotency.is_given() && !idempotency.is_replayed && id_word != "*")
         return call.reply.error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
     if (!check_limit(call, trim)) return;
     if (words < 2 || words % 2 != 0)
         return call.reply.error("ERR wrong number of arguments for 'xadd' command");
-    if (id_word != "*" && !id_word.ends_with("-*") && parse_stream_id(id_word) == StreamId{})
+    if (full_id == StreamId{})
         return call.reply.error("ERR The ID specified in XADD must be greater than 0-0");
 
     auto found = find_stream_to_change(call, call.args[1]);
