@@ -146,7 +146,7 @@ struct ClusterFigures {
     uint64_t hedges = 0, hedges_won = 0, leased_reads = 0;
     uint64_t noreplicas = 0, indoubt = 0;             // replies
     bool members_have_transactions = false;           // all are known to run a release that has them
-    /// Of cross-shard transactions, by their names in INFO.
+    /// The counters of cross-shard transactions, with their names in INFO.
     std::vector<std::pair<std::string_view, uint64_t>> transactions;
     uint64_t writes_finished = 0;                     // forwarded writes answered from their receipts
     std::map<std::string_view, uint64_t> paused_clients = {};  // at this moment, by reason

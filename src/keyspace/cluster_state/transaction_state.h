@@ -1,4 +1,4 @@
-// What the threads of a node share about cross-shard transactions (docs/internals/transactions.md). None of
+// The node-wide state of cross-shard transactions (docs/internals/transactions.md). None of
 // it is stored: the locks themselves are in the shards' lock tables.
 #pragma once
 

@@ -1,4 +1,4 @@
-// What the cross-shard commands of one worker share.
+// The services and state that all cross-shard commands of one worker use.
 //
 // Thread rule: the worker's thread.
 #pragma once
