@@ -12,6 +12,8 @@
 namespace torc {
 namespace {
 
+/// In the epoch of a frame's head.
+constexpr uint64_t kHasLsnsBit = uint64_t{1} << 63;
 constexpr size_t kForwardHead = 35;  // of the body, before its commands
 constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2, kReadMissing = 3, kReadFetch = 4;
 constexpr uint8_t kPublishPlain = 0, kPublishShard = 1, kPublishEvent = 2;
@@ -99,7 +101,16 @@ size_t append_key_and_cell(std::string& changes, std::string_view key, std::stri
 
 void append_frame_head(std::string& frame, const BusFrameHead& head) {
     append_le<uint64_t>(frame, head.cluster_id);
-    append_le<uint64_t>(frame, head.epoch);
+    append_le<uint64_t>(frame, head.lsns ? head.epoch | kHasLsnsBit : head.epoch);
+    if (!head.lsns) return;
+    append_le<uint64_t>(frame, head.lsns->logged);
+    append_le<uint64_t>(frame, head.lsns->followed);
+}
+
+void replace_frame_lsns(std::string& frame, const FrameLsns& lsns) {
+    if ((load_le<uint64_t>(frame.data() + 8) & kHasLsnsBit) == 0) return;
+    store_le<uint64_t>(frame.data() + BusFrameHead::kSize, lsns.logged);
+    store_le<uint64_t>(frame.data() + BusFrameHead::kSize + 8, lsns.followed);
 }
 
 void append_message(std::string& frame, const MergeMessage& message) {
@@ -335,6 +346,12 @@ BusFrameReader::BusFrameReader(std::string_view frame) : rest_(frame) {
     if (frame.size() < BusFrameHead::kSize) return;
     head_ = {load_le<uint64_t>(frame.data()), load_le<uint64_t>(frame.data() + 8)};
     rest_.remove_prefix(BusFrameHead::kSize);
+    if ((head_.epoch & kHasLsnsBit) != 0) {
+        if (rest_.size() < FrameLsns::kSize) return;
+        head_.epoch &= ~kHasLsnsBit;
+        head_.lsns = FrameLsns{load_le<uint64_t>(rest_.data()), load_le<uint64_t>(rest_.data() + 8)};
+        rest_.remove_prefix(FrameLsns::kSize);
+    }
     valid_ = true;
 }
 

@@ -1,7 +1,7 @@
 // What nodes say to each other on data links (docs/internals/bus-protocol.md). A frame is a header and any
 // number of messages:
 //
-//   frame     u64 cluster id | u64 ring epoch of the sender | messages
+//   frame     u64 cluster id | u64 ring epoch | FrameLsns, if the epoch's top bit is set | messages
 //   message   u8 kind | u32 length of the body | body
 //
 // Bodies begin with the operation's id, which the answer repeats. Decoders check every bound; a malformed
@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/bytes/coding.h"
+#include "base/types.h"
 #include "bus/packed_commands.h"
 #include "cluster/ring/ring.h"
 #include "cluster/wire/shard_set.h"
@@ -83,12 +84,23 @@ enum class BusStatus : uint8_t {
 /// Bytes of a message before its body.
 inline constexpr size_t kMessageHead = 5;
 
+/// How far the sender's log was when the frame left (node/peers/lsn_sync.h).
+struct FrameLsns {
+    Lsn logged = 0;    // its own last change
+    Lsn followed = 0;  // the highest LSN that it has taken from other nodes
+    static constexpr size_t kSize = 16;
+    static constexpr uint16_t kSince = 10;
+};
+
 struct BusFrameHead {
     uint64_t cluster_id = 0;
     uint64_t epoch = 0;
-    static constexpr size_t kSize = 16;
+    std::optional<FrameLsns> lsns = std::nullopt;
+    static constexpr size_t kSize = 16;  // without `lsns`
 };
 void append_frame_head(std::string& frame, const BusFrameHead& head);
+/// Does nothing if the frame's head has no LSNs.
+void replace_frame_lsns(std::string& frame, const FrameLsns& lsns);
 
 /// Why a merge is sent: what the receiver may do with it differs.
 enum class MergeReason : uint8_t {

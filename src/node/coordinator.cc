@@ -275,11 +275,22 @@ void Coordinator::on_frame(BusLink& socket, std::string_view payload) {
     socket.reset();
 }
 
+static void follow_lsns(PeerLayer& peers, PeerLink& link, const FrameLsns& lsns) {
+    if (peers.lsns.follow(lsns)) return;
+    const bool speaks_for_node = peers.local.thread() == 0 && link.socket->dialled();
+    if (speaks_for_node && !std::exchange(link.has_warned_of_lsns, true))
+        log_warning(
+            "The log of node {} is dated ahead of this node's time, so `torc restore --at` may miss its "
+            "changes. Check the clocks, and replace that node if its clock was far ahead",
+            node_name(link.peer));
+}
+
 /// Returns false at the first malformed message.
 bool Coordinator::serve_frame(PeerLink& link, BusFrameReader& reader) {
     constexpr size_t kPrefetchedMessages = 64;
     const BusFrameHead head = reader.head();
     if (head.epoch > peers_.plans.ring().epoch()) peers_.cluster.hear_epoch(head.cluster_id, head.epoch);
+    if (head.lsns) follow_lsns(peers_, link, *head.lsns);
     peers_.fencing.check_gc_epoch(link, reader);
     const Sender from{link, head.epoch};
     do {

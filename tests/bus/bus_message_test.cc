@@ -177,6 +177,21 @@ std::string body_of(const Message& message, Extra... extra) {
     return std::string(reader.next()->body);
 }
 
+TEST(BusMessage, AHeadMayHaveLsns) {
+    EXPECT_FALSE(BusFrameReader(everything()).head().lsns);
+    std::string frame;
+    append_frame_head(frame, {7, 42, FrameLsns{}});
+    EXPECT_FALSE(BusFrameReader(frame.substr(0, frame.size() - 1)).valid());
+    append_message(frame, AckMessage{1});
+    replace_frame_lsns(frame, {5, 6});
+    BusFrameReader reader(frame);
+    EXPECT_EQ(reader.head().epoch, 42u);
+    ASSERT_TRUE(reader.head().lsns);
+    EXPECT_EQ(reader.head().lsns->logged, 5u);
+    EXPECT_EQ(reader.head().lsns->followed, 6u);
+    EXPECT_EQ(reader.next()->kind, BusKind::ack);
+}
+
 TEST(BusMessage, AFrameCarriesItsHeadAndAllMessages) {
     const std::string frame = everything();
     BusFrameReader reader(frame);

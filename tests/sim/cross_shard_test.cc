@@ -1,5 +1,7 @@
 // Cross-shard transactions on five simulated nodes, with a fault at each of their steps.
+#include "engine/archive/chain.h"
 #include "keyspace/cluster_state/transaction_state.h"
+#include "node/local/core/node_core.h"
 #include "sim/cluster_probes.h"
 #include "tests/sim/leader_clients_fixture.h"
 
@@ -83,8 +85,66 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
         }
     }
 
+    NodeCore& node_of(unsigned machine) { return cluster_.machine(machine).process->node().core(); }
+    Log& log_of(unsigned machine) { return node_of(machine).store->log(); }
+
+    /// Moves the node's cluster time, until its peers correct it.
+    void skew(unsigned machine, int64_t us) {
+        NodeClock& clock = node_of(machine).environment.clock;
+        clock.set_offset_us(clock.offset_us() + us);
+    }
+
+    /// Leaves the node's next LSNs ahead of its clock.
+    void misdate_log(unsigned machine, int64_t us) {
+        skew(machine, us);
+        EXPECT_TRUE(log_of(machine).roll());
+        skew(machine, -us);
+    }
+
+    /// A restore cuts all logs at one LSN, so the steps of a move need rising LSNs.
+    void expect_rising_lsns(unsigned fast_machine) {
+        const auto last_changes = [this] {
+            return std::array{node_of(1).store->shard_lsn(shard_of(key_slot(x_))),
+                              node_of(2).store->shard_lsn(shard_of(key_slot(y_)))};
+        };
+        const Connection client = begin_move(0);
+        skew(fast_machine, 300 * kMs);
+        std::vector<Lsn> steps;
+        for (int i = 0; i < 100'000 && client.received->empty(); ++i) {
+            const auto before = last_changes();
+            cluster_.run_for(5);
+            for (const size_t shard : {0U, 1U})
+                if (last_changes()[shard] != before[shard]) steps.push_back(last_changes()[shard]);
+        }
+        EXPECT_EQ(read(client), bulk("job"));
+        EXPECT_EQ(steps.size(), 5U);
+        for (size_t i = 1; i < steps.size(); ++i) EXPECT_GT(steps[i], steps[i - 1]) << "step " << i + 1;
+        cluster_.run_for(2 * kS);
+    }
+
     std::string x_, y_, move_;
 };
+
+TEST_P(CrossShard, LsnsOrderTheStepsWhicheverClockIsAhead) {
+    expect_rising_lsns(1);
+    expect_rising_lsns(2);
+}
+
+TEST_P(CrossShard, LsnsOrderTheStepsAfterTheClusterTimeWasSetBack) {
+    for (unsigned machine = 0; machine < 5; ++machine) misdate_log(machine, 3600 * kS + 100 * kMs * machine);
+    for (unsigned machine = 0; machine < 5; ++machine) ask(machine, "INCR " + keys_of({machine}, 1).front());
+    expect_rising_lsns(1);
+}
+
+TEST_P(CrossShard, LsnsOfAMisdatedExecutorAreNotFollowedButItPassesOthersOn) {
+    misdate_log(0, 3600 * kS);
+    ask(0, "INCR " + keys_of({0}, 1).front());
+    expect_rising_lsns(1);
+    expect_rising_lsns(2);
+    const int64_t soon_ms = node_of(3).environment.clock.wall_ms() + 1000;
+    for (unsigned machine = 0; machine < 5; ++machine)
+        EXPECT_EQ(ms_of_lsn(log_of(machine).last_lsn()) > soon_ms, machine == 0) << machine;
+}
 
 TEST_P(CrossShard, AMoveIsWholeWhereverItsExecutorDies) {
     crash_at_each_step(0);

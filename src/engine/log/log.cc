@@ -132,6 +132,7 @@ struct Log::Core {
     std::shared_ptr<LogSegment> active;                // likewise
     std::deque<std::shared_ptr<LogSegment>> unsealed;  // likewise; in LSN order, the active one last
     Lsn marked_lsn = 0;                                // likewise: of the last sync mark
+    Lsn rolled_lsn = 0;                                // likewise: later changes get higher LSNs
     uint64_t most_records = UINT64_MAX;                // likewise: a segment with so many is closed
 
     std::atomic<bool> flushing{false};
@@ -262,6 +263,7 @@ Lsn Log::append(LogBatch& batch, int64_t now_ms) {
     segment.records += count;
     const uint64_t buffered_from = segment.appended;
     if (__builtin_expect(segment.appended == 0, 0)) core.begin_segment();
+    last = std::max({last, core.rolled_lsn, followed_lsn()});
     const Lsn first = (static_cast<Lsn>(now_ms) << 16) > last ? core.dated(last + 1, now_ms) : last + 1;
     last = first + count - 1;
     const uint64_t start = segment.appended + prefix;
@@ -346,10 +348,20 @@ std::string Log::state_message() const {
     return core_->message;
 }
 
+void Log::follow(Lsn lsn) {
+    Lsn followed = followed_lsn();
+    while (followed < lsn && !followed_lsn_.compare_exchange_weak(followed, lsn)) {
+    }
+}
+
 Result<void> Log::roll() {
+    constexpr Lsn kLastOfMillisecond = 0xffff;
     {
         const std::lock_guard guard(core_->lock);
-        core_->roll(last_lsn_.load(std::memory_order_relaxed), 0);
+        const Lsn last = last_lsn_.load(std::memory_order_relaxed);
+        core_->roll(last, 0);
+        if (followed_lsn() != 0)
+            core_->rolled_lsn = core_->dated(last, core_->clock.wall_ms()) | kLastOfMillisecond;
     }
     while (!flush()) {
         if (state() != State::ok) return fail(ErrorKind::io, state_message());

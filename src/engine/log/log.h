@@ -66,6 +66,10 @@ class Log {
     /// fills in their LSNs and addresses. now_ms: the caller's idea of the time, read once per loop turn.
     /// Returns the last LSN.
     Lsn append(LogBatch& batch, int64_t now_ms);
+    /// Later changes get higher LSNs than this one, which comes from another node's log. Any thread.
+    void follow(Lsn lsn);
+    /// The highest LSN that follow() was given, or 0.
+    Lsn followed_lsn() const { return followed_lsn_.load(std::memory_order_acquire); }
 
     /// Checked before a shard lock is taken for a write: false while the disk is so far behind that the
     /// buffer is full. The caller parks with wait_written().
@@ -118,7 +122,8 @@ class Log {
     void on_progress(std::function<void()> callback);
 
     /// Closes the active segment, writes what is buffered and starts a new segment: background_step() then
-    /// seals all before it. Blocking; for BGSAVE and tests.
+    /// seals all before it. Blocking; for BGSAVE and tests. A log that follows others dates later changes in
+    /// a later millisecond, so that a backup lacks no cause of what the other logs have in this one.
     Result<void> roll();
 
     /// What a clean shutdown does last: flush, sync, seal.
@@ -140,6 +145,7 @@ class Log {
     }
 
     std::atomic<Lsn> last_lsn_{0};
+    std::atomic<Lsn> followed_lsn_{0};
     std::atomic<Lsn> written_lsn_{0};
     std::atomic<Lsn> synced_lsn_{0};
     std::atomic<State> state_{State::ok};

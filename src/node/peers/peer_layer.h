@@ -18,6 +18,7 @@
 #include "node/peers/local_replica.h"
 #include "node/peers/local_runner.h"
 #include "node/peers/loop_clock.h"
+#include "node/peers/lsn_sync.h"
 #include "node/peers/metadata_sync.h"
 #include "node/peers/peer_links.h"
 #include "node/peers/pending_ops.h"
@@ -62,6 +63,7 @@ struct PeerLayer {
     LoopClock clock;
     ShardPlans plans;
     ConsistencyLevels levels;
+    LsnSync lsns;
     PeerLinks links;
     Fencing fencing;
     SourceProbe sources;

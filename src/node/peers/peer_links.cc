@@ -131,7 +131,9 @@ void PeerLinks::acknowledge(PeerLink& link, uint64_t op) {
 void PeerLinks::begin_frame(PeerLink& link) {
     send_frame(link);
     const RingTable& ring = plans_.ring();
-    append_frame_head(link.frame, {ring.state().cluster_id, ring.state().epoch});
+    BusFrameHead head{ring.state().cluster_id, ring.state().epoch};
+    if (link.version() >= FrameLsns::kSince) head.lsns = FrameLsns{};  // send_frame() fills them in
+    append_frame_head(link.frame, head);
     with_frames_.push_back(link.number);
     const ReapingRounds& rounds = *cluster_.rounds;
     if (!rounds.in_use() || link.version() < RoundMessage::kSince) return;
@@ -143,6 +145,7 @@ void PeerLinks::begin_frame(PeerLink& link) {
 void PeerLinks::send_frame(PeerLink& link) {
     constexpr size_t kMaxBacklogBytes = size_t{64} << 20;
     if (link.frame.empty()) return;
+    replace_frame_lsns(link.frame, lsns_.current());
     ClusterCounters::add(cluster_.counters.frames_sent);
     ClusterCounters::add(cluster_.counters.bytes_sent, link.frame.size());
     link.socket->send_and_clear(link.frame);

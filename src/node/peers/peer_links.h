@@ -21,6 +21,7 @@
 #include "bus/bus.h"
 #include "bus/bus_message.h"
 #include "bus/size_limits.h"
+#include "node/peers/lsn_sync.h"
 #include "node/peers/shard_plans.h"
 #include "node/peers/transfer_watch.h"
 
@@ -51,6 +52,7 @@ struct PeerLink {
     } standing;
 
     TransferWatch transfers;
+    bool has_warned_of_lsns = false;
 
     uint16_t version() const { return socket->version(); }
 };
@@ -58,8 +60,9 @@ struct PeerLink {
 class PeerLinks {
   public:
     /// `flush_batches` must send the batched writes and reads, so that no later request overtakes them.
-    PeerLinks(ClusterCore& cluster, const ShardPlans& plans, std::function<void()> flush_batches)
-        : cluster_(cluster), plans_(plans), flush_batches_(std::move(flush_batches)) {}
+    PeerLinks(ClusterCore& cluster, const ShardPlans& plans, const LsnSync& lsns,
+              std::function<void()> flush_batches)
+        : cluster_(cluster), plans_(plans), lsns_(lsns), flush_batches_(std::move(flush_batches)) {}
 
     // ---- which links exist
     /// Keeps a link to each peer of the topology, and drops the others. A peer that has restarted or is no
@@ -160,6 +163,7 @@ class PeerLinks {
 
     ClusterCore& cluster_;
     const ShardPlans& plans_;
+    const LsnSync& lsns_;
     const std::function<void()> flush_batches_;
     boost::unordered_flat_map<BusLink*, std::unique_ptr<PeerLink>> by_socket_;
     boost::unordered_flat_map<LinkNumber, PeerLink*> by_number_;

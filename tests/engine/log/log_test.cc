@@ -34,6 +34,21 @@ TEST(Log, RestoresWhatWasWritten) {
     EXPECT_EQ(f.found.front().key.lsn, f.found.front().record->lsn);
 }
 
+TEST(Log, LsnsExceedAFollowedOneAndARollEndsTheirMillisecond) {
+    LogFixture f;
+    ASSERT_TRUE(f.start());
+    const Lsn first = f.put("a", "1");
+    f.log->follow(first + 10);
+    f.log->follow(first + 5);
+    EXPECT_EQ(f.log->last_lsn(), first);
+    EXPECT_EQ(f.put("a", "2"), first + 11);
+    ASSERT_TRUE(f.log->roll());
+    EXPECT_EQ(f.put("a", "3"), static_cast<Lsn>(f.clock.wall_ms() + 1) << 16);
+    ASSERT_TRUE(f.log->flush());
+    ASSERT_TRUE(f.restart());
+    EXPECT_EQ(f.contents(), (Contents{{"a", "3"}}));
+}
+
 TEST(Log, LsnsFollowTheClockAndNeverGoBack) {
     LogFixture f;
     ASSERT_TRUE(f.start());
