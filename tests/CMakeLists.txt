@@ -46,7 +46,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     OtherModes/LargeFrames.* Common/LongTransfers.*
-    OtherModes/CachingClients.* SubscribersOfTwoPorts.*
+    OtherModes/CachingClients.* */CachingClientsInASwitch.APipeline* SubscribersOfTwoPorts.*
     Modes/FactorChanges.* Modes/DatabaseSwaps.* OtherModes/TwoEmptyNodes.* AutoSwitch.AWatchHolds* Stories.AReplacedNode*
     LargeCollections.AStandIn* LargeCollections.NoWriteIs* LargeCollections.ASmallCopy* LargeCollections.PagesAreCopied*
     AbsentHints.History16* LargeTransferStories.History04* PagedScript.WithoutASwitch* KeyLevelsRouting.AFlushGoes*

@@ -204,9 +204,10 @@ void append_message(std::string& frame, const ChangedMessage& message) {
 
 void append_message(std::string& frame, const WrittenMessage& message) {
     const MessageScope scope(frame, BusKind::written);
-    const auto& age = message.read_age_ns;
-    append_le<uint64_t>(frame,
-                        age ? WrittenMessage::kMergeBit | static_cast<uint64_t>(*age) : message.client);
+    const bool is_merge = message.event == WrittenMessage::Event::merge;
+    append_le<uint8_t>(frame, static_cast<uint8_t>(message.event));
+    append_le<uint64_t>(frame, static_cast<uint64_t>(message.time_ns));
+    append_le<uint64_t>(frame, is_merge ? static_cast<uint64_t>(message.read_ns) : message.client);
     for (const std::string_view key : message.keys) append_string(frame, key);
 }
 
@@ -604,11 +605,14 @@ std::optional<ChangedMessage> decode_changed(std::string_view body) {
 
 std::optional<WrittenMessage> decode_written(std::string_view body) {
     WireReader reader(body);
-    WrittenMessage message;
-    if (const uint64_t head = reader.u64(); (head & WrittenMessage::kMergeBit) != 0)
-        message.read_age_ns = static_cast<int64_t>(head & ~WrittenMessage::kMergeBit);
+    using Event = WrittenMessage::Event;
+    WrittenMessage message{static_cast<Event>(reader.u8()), reader.i64()};
+    if (message.event == Event::merge)
+        message.read_ns = reader.i64();
     else
-        message.client = head;
+        message.client = reader.u64();
+    if (message.event > Event::merge || message.read_ns < 0 || message.read_ns > message.time_ns)
+        return std::nullopt;
     while (reader.ok() && reader.left() != 0) message.keys.push_back(read_string(reader));
     return reader.finish(std::move(message));
 }

@@ -343,11 +343,17 @@ struct ChangedMessage {
     std::vector<std::string_view> keys;
 };
 struct WrittenMessage {
-    uint64_t client = 0;  // the id of the receiver's connection that has changed the keys
-    std::vector<std::string_view> keys;
-    /// Set instead of `client` for a merge: the sender last served the old values at least this long ago.
-    std::optional<int64_t> read_age_ns = std::nullopt;
-    static constexpr uint64_t kMergeBit = uint64_t{1} << 63;
+    enum class Event : uint8_t {
+        write = 0,       // the sender has run a command of the receiver's client
+        to_relay = 1,    // the receiver has relayed that command, and reports it to all nodes
+        from_relay = 2,  // the sender has relayed it
+        merge = 3,       // the sender has replaced stale copies. Without keys, it only states its time
+    };
+    Event event = Event::write;
+    int64_t time_ns = 0;  // of the event, on the sender's monotonic clock
+    uint64_t client = 0;  // except for a merge: the id of the receiver's connection that has changed the keys
+    int64_t read_ns = 0;  // for a merge: the sender hasn't served the old values after this time
+    std::vector<std::string_view> keys = {};
     static constexpr uint16_t kSince = 10;
 };
 

@@ -344,5 +344,73 @@ INSTANTIATE_TEST_SUITE_P(OtherModes, CachingClients,
                          testing::Values(ClusterMode{false, false, 3}, ClusterMode{false, true, 5}),
                          testing::PrintToStringParamName());
 
+class CachingClientsInASwitch : public CachingClients {
+  protected:
+    static constexpr size_t kKeys = 12;
+
+    static std::vector<std::string> for_each_key(const std::vector<std::string>& commands) {
+        std::vector<std::string> lines;
+        for (size_t key = 0; key < kKeys; ++key)
+            for (const std::string& command : commands) lines.push_back(command + " k" + std::to_string(key));
+        return lines;
+    }
+    static size_t count(const Connection& client, char type) {
+        return static_cast<size_t>(std::ranges::count(*client.received, type));
+    }
+    void begin_switch(unsigned round) {
+        write(connect(0), {round % 2 == 0 ? "TORC.RING COORDINATORS ONE" : "TORC.RING COORDINATORS ALL"});
+    }
+};
+
+TEST_P(CachingClientsInASwitch, HearOfEachWriteOnce) {
+    const std::vector<Connection> listeners = {caching(0, "BCAST"), caching(1, "BCAST"), caching(2, "BCAST")};
+    for (unsigned round = 0; round < 4; ++round) {
+        const Connection writer = connect(round % 3);
+        ask(writer, for_each_key({"GET"}));
+        begin_switch(round);
+        cluster_.run_for(600 * kMs);
+        ask(writer, for_each_key({"INCR"}));
+        cluster_.run_for(300 * kMs);
+        for (const Connection& listener : listeners) EXPECT_EQ(count(listener, '>'), (round + 1) * kKeys);
+    }
+}
+
+TEST_P(CachingClientsInASwitch, APipelineWithNoLoopHearsNothing) {
+    for (unsigned round = 0; round < 6; ++round) {
+        const Connection client = caching(round % 3, "BCAST NOLOOP");
+        begin_switch(round);
+        for (size_t batch = 1; batch <= 60; ++batch) {
+            cluster_.net.set_clog((round + 1) % 3, round % 3, batch % 2 == 0 ? 20 * kMs : 0);
+            write(client, for_each_key({"GET", "INCR", "GET", "INCR"}));
+            ASSERT_TRUE(run_until(5 * kS, [&] { return count(client, ':') == 2 * batch * kKeys; }));
+        }
+        cluster_.net.set_clog((round + 1) % 3, round % 3, 0);
+        cluster_.run_for(300 * kMs);
+        EXPECT_EQ(count(client, '>'), 0U) << "in round " << round;
+        disconnect(client);
+    }
+}
+
+TEST_P(CachingClientsInASwitch, AStaleReadAtLevelOneIsInvalidatedAtOnce) {
+    const Connection listener = caching(c_, "BCAST"), reader = connect(b_);
+    ask(reader, {"SET {t}k old", "READONLY"});
+    for (unsigned round = 0; round < 2; ++round) {
+        begin_switch(round);
+        cluster_.run_for(kS);
+    }
+    cluster_.run_for(1500 * kMs);  // the coordinator trusts its copy again
+    listener.received->clear();
+    cluster_.net.set_clog(a_, b_, 40 * kMs);
+    write(connect(a_), {"SET {t}k new"});
+    ASSERT_TRUE(run_until(kS, [&] { return count(listener, '>') == 1; }));
+    write(reader, {"GET {t}k"});
+    cluster_.run_for(50 * kMs);
+    ASSERT_EQ(*reader.received, bulk("old"));
+    EXPECT_EQ(*listener.received, invalidation_ + invalidation_);
+}
+
+INSTANTIATE_TEST_SUITE_P(Common, CachingClientsInASwitch, testing::Values(ClusterMode{false, true, 3}),
+                         testing::PrintToStringParamName());
+
 }  // namespace
 }  // namespace torc

@@ -36,6 +36,7 @@ void ChangedKeys::note_read(const KeyRef& cell, int64_t now_ms) {
         advance_read_time(time->cluster_ms, now_ms);
         advance_read_time(time->monotonic_ns, now_ns);
     }
+    if (!has_read_.load()) has_read_.store(true);
 }
 
 void ChangedKeys::note_merge(const KeyRef& cell, int64_t written_ms) {
@@ -48,8 +49,10 @@ void ChangedKeys::note_merge(const KeyRef& cell, int64_t written_ms) {
     const bool reports_all = reports_all_.load(std::memory_order_relaxed);
     if (!was_read && !reports_all) return;
     Report report{std::string(split_cell_name(cell.bytes).key), std::nullopt};
-    if (clock_ != nullptr && !reports_all)
+    if (clock_ != nullptr && !reports_all) {
         report.read_ns = std::min(of_hash.monotonic_ns.load(), of_shard.monotonic_ns.load());
+        report.merged_ns = clock_->monotonic_ns();
+    }
     const std::lock_guard guard(mutex_);
     reports_.push_back(std::move(report));
 }

@@ -30,6 +30,7 @@ class ChangedKeys {
     struct Report {
         std::string key;
         std::optional<int64_t> read_ns;  // monotonic: the old value wasn't served after this time
+        int64_t merged_ns = 0;           // monotonic
     };
 
     /// Without a clock, reports have no read time. Call it before any other thread uses the object.
@@ -50,6 +51,8 @@ class ChangedKeys {
     /// `written_ms` is the time of the newest write in the old or the new copy.
     void note_merge(const KeyRef& cell, int64_t written_ms);
     std::vector<Report> take();
+    /// Returns true if a key was read since the last call.
+    bool take_has_read() { return has_read_.exchange(false); }
 
   private:
     static constexpr size_t kReadTimes = 16'384;
@@ -60,7 +63,7 @@ class ChangedKeys {
     const Clock* clock_ = nullptr;
     std::atomic<unsigned>* flags_ = nullptr;
     unsigned flag_ = 0;
-    std::atomic<bool> wanted_{false}, reports_all_{false};
+    std::atomic<bool> wanted_{false}, reports_all_{false}, has_read_{false};
     std::atomic<int64_t> now_ms_{0};
     std::array<ReadTime, kReadTimes> by_hash_;
     std::array<ReadTime, kShards> by_shard_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "node/local/clients/client_core.h"
 #include "node/local/pubsub/tracking_table.h"
@@ -14,11 +15,8 @@ constexpr int64_t kRenewTrackingMs = 1000;
 constexpr size_t kMaxInvalidationBytes = size_t{1} << 20;
 /// So do the clients of a peer with more unsent bytes.
 constexpr size_t kMaxQueuedForInvalidations = size_t{32} << 20;
-/// A peer's clock may run faster than ours, so the ages that it reports are shortened by one part in this.
-constexpr int64_t kReadAgeDriftDivisor = 256;
-/// Flags in WrittenMessage::client. With the first, the receiver has relayed the write, and reports it to
-/// all. With the second, the sender does so.
-constexpr uint64_t kToRelay = uint64_t{1} << 62, kFromRelay = uint64_t{1} << 61;
+
+using WrittenEvent = WrittenMessage::Event;
 
 }  // namespace
 
@@ -39,6 +37,7 @@ void InvalidationRelay::on_link_up(PeerLink& link) {
 }
 
 void InvalidationRelay::on_link_down(NodeId peer) {
+    tracking_.merge_filter().forget_peer_time(peer);
     if (cluster_.tracking_peers.lose(peer)) tracking_.invalidate_all();
     if (relays_.erase(peer) != 0)
         for (const NodeId other : cluster_.tracking_peers.to_tell()) cluster_.tracking_peers.missed(other);
@@ -47,7 +46,7 @@ void InvalidationRelay::on_link_down(NodeId peer) {
 /// A subscription only ends by lapsing. A message that ended it could overtake another worker's new one.
 void InvalidationRelay::on_timer(int64_t wall_ms) {
     cluster_.changed_keys.on_tick(wall_ms, links_.peer_older_than(WrittenMessage::kSince) != nullptr);
-    maintain_own_writes();
+    maintain_merge_filter();
     if (clock_.now_ms() - renewed_ms_ < kRenewTrackingMs) return;
     renewed_ms_ = clock_.now_ms();
     cluster_.tracking_peers.forget_silent(renewed_ms_);
@@ -59,37 +58,43 @@ void InvalidationRelay::on_timer(int64_t wall_ms) {
 
 void InvalidationRelay::report(std::span<const KeyChange> changes, CommandSender sender) {
     if (!cluster_.changed_keys.wanted()) return;
-    ChangedMessage message;
+    WrittenMessage message{.client = sender.client};
     for (const KeyChange& change : changes)
         if (change.what != KeyChange::What::missed && change.what != KeyChange::What::named)
             message.keys.emplace_back(change.key);
     if (message.keys.empty()) return;
-    if (sender.is_relay) return report_relayed(message, sender);
-    if (sender.link == 0 && sender.client != 0)
-        confirm_own_writes(message.keys, sender.client, cluster_.self);
-    send(message, sender);
+    if (sender.is_relay) return report_relayed(std::move(message), sender);
+    message.time_ns = exact_now_ns();
+    note_write(cluster_.self, message, sender.link == 0 ? sender.client : 0);
+    send(message, sender.link);
 }
 
 /// Only the node that has relayed a write knows its client. So the report takes the reply's way back.
-void InvalidationRelay::report_relayed(const ChangedMessage& message, CommandSender sender) {
+void InvalidationRelay::report_relayed(WrittenMessage message, CommandSender sender) {
+    message.time_ns = exact_now_ns();
+    message.client = sender.client;
     if (PeerLink* const back = sender.is_relay ? links_.find(sender.link) : nullptr) {
         relays_.insert(back->peer);
-        return append_message(links_.frame_of(*back), WrittenMessage{sender.client | kToRelay, message.keys});
+        message.event = WrittenEvent::to_relay;
+        return append_message(links_.frame_of(*back), message);
     }
+    message.event = WrittenEvent::from_relay;
     const uint64_t own_client = sender.link == 0 ? sender.client : 0;
-    if (own_client != 0) confirm_own_writes(message.keys, own_client, 0);
+    note_write(cluster_.self, message, own_client);
     tracking_.tell_changed(message.keys, own_client);
-    send(message, {sender.link, sender.client | kFromRelay});
+    send(message, sender.link);
 }
 
 void InvalidationRelay::report_merges() {
+    if (note_topology() && cluster_.changed_keys.take_has_read()) send_time();
     const std::vector<ChangedKeys::Report> reports = cluster_.changed_keys.take();
     const int64_t now_ns = clock_.now_ns();
-    ChangedMessage untimed;
-    for (const auto& [key, read_ns] : reports) {
+    WrittenMessage untimed;
+    for (const auto& [key, read_ns, merged_ns] : reports) {
         if (read_ns) {
-            tracking_.own_writes().add({key, cluster_.self, *read_ns, now_ns});
-            send(ChangedMessage{{key}}, {}, std::max<int64_t>(now_ns - *read_ns, 0));
+            if (tracking_.any())
+                tracking_.merge_filter().add({key, cluster_.self, true, *read_ns, merged_ns, now_ns});
+            send({.event = WrittenEvent::merge, .time_ns = merged_ns, .read_ns = *read_ns, .keys = {key}});
         } else {
             untimed.keys.emplace_back(key);
         }
@@ -97,58 +102,84 @@ void InvalidationRelay::report_merges() {
     tracking_.tell_merges(now_ns);
     if (untimed.keys.empty()) return;
     tracking_.tell_changed(untimed.keys, 0);
-    send(untimed, {});
+    send(untimed);
+}
+
+/// Lets the peers date this node's latest reads, however long the report of a merge takes later.
+void InvalidationRelay::send_time() {
+    for (const NodeId peer : cluster_.tracking_peers.to_tell()) {
+        PeerLink* const link = links_.dialled(peer);
+        if (link != nullptr && link->version() >= WrittenMessage::kSince &&
+            link->socket->backlog_bytes() < kMaxQueuedForInvalidations)
+            append_message(links_.frame_of(*link), WrittenMessage{WrittenEvent::merge, exact_now_ns()});
+    }
 }
 
 void InvalidationRelay::on_written(NodeId peer, const WrittenMessage& message) {
-    const int64_t now_ns = clock_.now_ns();
-    if (const auto age_ns = message.read_age_ns) {
-        // The time in transit makes the read look later than it was, which can only add an invalidation.
-        const int64_t read_ns = now_ns - (*age_ns - *age_ns / kReadAgeDriftDivisor);
+    const int64_t now_ns = exact_now_ns();
+    MergeFilter& filter = tracking_.merge_filter();
+    filter.note_peer_time(peer, message.time_ns, now_ns);
+    if (message.event == WrittenEvent::merge) {
+        note_topology();
         for (const std::string_view key : message.keys)
-            tracking_.own_writes().add({std::string(key), peer, read_ns, now_ns});
-    } else if ((message.client & kToRelay) != 0) {
-        const auto executor = std::ranges::find(clients_, message.client & ~kToRelay,
+            filter.add({std::string(key), peer, false, message.read_ns, message.time_ns, now_ns});
+    } else if (message.event == WrittenEvent::to_relay) {
+        const auto executor = std::ranges::find(clients_, message.client,
                                                 [](const ClientCore* each) { return each->state->id; });
-        report_relayed({message.keys},
+        report_relayed(message,
                        executor != clients_.end() ? (*executor)->cluster.request.sender : CommandSender{});
     } else {
-        const uint64_t client = message.client & ~kFromRelay;
-        confirm_own_writes(message.keys, client, client == message.client ? peer : 0);
-        tracking_.tell_changed(message.keys, client);
+        note_write(peer, message, message.client);
+        tracking_.tell_changed(message.keys, message.client);
     }
     tracking_.tell_merges(now_ns);
 }
 
-void InvalidationRelay::confirm_own_writes(std::span<const std::string_view> keys, uint64_t client,
-                                           NodeId node) {
-    note_unanswered_writes();
-    for (const std::string_view key : keys)
-        tracking_.own_writes().confirm(key, client, node, clock_.now_ns());
+void InvalidationRelay::note_write(NodeId reporter, const WrittenMessage& message, uint64_t own_client) {
+    if (!tracking_.any()) return;
+    note_topology();
+    const MergeFilter::Write write{.reporter = reporter,
+                                   .no_loop_client = tracking_.has_no_loop(own_client) ? own_client : 0,
+                                   .is_relayed = message.event == WrittenEvent::from_relay,
+                                   .reported_ns = message.time_ns,
+                                   .arrived_ns = exact_now_ns()};
+    if (write.no_loop_client != 0) note_unanswered_writes();
+    for (const std::string_view key : message.keys) tracking_.merge_filter().note_write(key, write);
+}
+
+bool InvalidationRelay::note_topology() {
+    return tracking_.merge_filter().note_topology(cluster_.topology_version(), clock_.now_ns());
+}
+
+/// The loop's cached time may lie before a read that the caller has to follow.
+int64_t InvalidationRelay::exact_now_ns() const {
+    LoopClock fresh = clock_;
+    fresh.advance();
+    return fresh.now_ns();
 }
 
 void InvalidationRelay::note_unanswered_writes() {
     const ClusterCounters& counters = cluster_.counters;
-    tracking_.own_writes().note_unanswered(counters.in_doubt + counters.writes_finished, clock_.now_ns());
+    tracking_.merge_filter().note_unanswered(counters.in_doubt + counters.writes_finished, clock_.now_ns());
 }
 
-void InvalidationRelay::maintain_own_writes() {
+void InvalidationRelay::maintain_merge_filter() {
+    note_topology();
     note_unanswered_writes();
     // Reads that wait for a suspect are sent elsewhere, while the writes before them may still be reported.
     const auto topology = cluster_.topology();
     for (const Peer& peer : topology->peers)
         if (peer.liveness == Liveness::suspect && links_.dialled(peer.id) != nullptr)
-            tracking_.own_writes().suspend(clock_.now_ns());
+            tracking_.merge_filter().suspend(clock_.now_ns());
     tracking_.tell_merges(clock_.now_ns());
-    tracking_.own_writes().forget_old(clock_.now_ns());
+    tracking_.merge_filter().forget_old(clock_.now_ns());
 }
 
 /// The sender's node gets the report on the link of the reply, so that it arrives before the client goes on.
-void InvalidationRelay::send(const ChangedMessage& message, CommandSender sender,
-                             std::optional<int64_t> read_age_ns) {
+void InvalidationRelay::send(const WrittenMessage& message, uint64_t came_by) {
     size_t bytes = 0;
     for (const std::string_view key : message.keys) bytes += key.size() + sizeof(uint32_t);
-    PeerLink* const back = links_.find(sender.link);
+    PeerLink* const back = links_.find(came_by);
     for (const NodeId peer : cluster_.tracking_peers.to_tell()) {
         const bool has_sent_it =
             back != nullptr && back->peer == peer && back->version() >= WrittenMessage::kSince;
@@ -156,12 +187,11 @@ void InvalidationRelay::send(const ChangedMessage& message, CommandSender sender
         if (link == nullptr || link->socket->backlog_bytes() >= kMaxQueuedForInvalidations ||
             bytes >= kMaxInvalidationBytes)
             cluster_.tracking_peers.missed(peer);
-        else if (has_sent_it)
-            append_message(links_.frame_of(*link), WrittenMessage{sender.client, message.keys});
-        else if (read_age_ns && link->version() >= WrittenMessage::kSince)
-            append_message(links_.frame_of(*link), WrittenMessage{0, message.keys, read_age_ns});
-        else
+        else if (has_sent_it ||
+                 (message.event == WrittenEvent::merge && link->version() >= WrittenMessage::kSince))
             append_message(links_.frame_of(*link), message);
+        else
+            append_message(links_.frame_of(*link), ChangedMessage{message.keys});
     }
 }
 
@@ -185,6 +215,7 @@ bool InvalidationRelay::on_message(PeerLink& link, const BusFrameReader::Message
     } else {
         const auto changed = decode_changed(message.body);
         if (!changed) return false;
+        note_write(link.peer, {.keys = changed->keys}, 0);
         tracking_.tell_changed(changed->keys, 0);
     }
     return true;

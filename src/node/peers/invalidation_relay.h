@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <set>
 #include <span>
 #include <string_view>
@@ -51,12 +50,17 @@ class InvalidationRelay {
   private:
     void subscribe(PeerLink& link);
     void report_merges();
-    void send(const ChangedMessage& message, CommandSender sender, std::optional<int64_t> read_age_ns = {});
-    void report_relayed(const ChangedMessage& message, CommandSender sender);
+    void send_time();
+    /// `came_by` is the link of a forwarded command, or 0.
+    void send(const WrittenMessage& message, uint64_t came_by = 0);
+    void report_relayed(WrittenMessage message, CommandSender sender);
     void on_written(NodeId peer, const WrittenMessage& message);
-    void confirm_own_writes(std::span<const std::string_view> keys, uint64_t client, NodeId node);
+    /// `own_client` is the writer if it is a client of this node, or else 0.
+    void note_write(NodeId reporter, const WrittenMessage& message, uint64_t own_client);
+    bool note_topology();
+    int64_t exact_now_ns() const;
     void note_unanswered_writes();
-    void maintain_own_writes();
+    void maintain_merge_filter();
 
     TrackingTable& tracking_;
     ClusterCore& cluster_;

@@ -4,6 +4,7 @@ changed for its clients.
 
 usage: cluster_shared_test.py SERVER [TEST ...]
 """
+import collections
 import random
 import sys
 import threading
@@ -179,6 +180,29 @@ class NoLoop(EndingTestCase):
                 written.update(keys)
         while written:
             written.difference_update(listener.read()[1])
+
+    def test_switches_under_pipelined_reads_and_writes_add_no_invalidation(self):
+        cluster, own, others = default_cluster(SERVER, self.enterContext(Workplace("switches")), *PATIENT)
+        self.addCleanup(cluster.stop)
+        writer, *listeners = [self.enterContext(node.client(60)) for node in (own, own, *others)]
+        for client in (writer, *listeners):
+            client.call("HELLO", "3")
+            client.call("CLIENT", "TRACKING", "ON", "BCAST", "NOLOOP")
+        keys = [b"own%d" % number for number in range(20)]
+        rounds = 0
+        for setting in ("ONE", "ALL") * 3:
+            others[0].call("TORC.RING", "COORDINATORS", setting)
+            end = time.monotonic() + 0.7
+            while time.monotonic() < end:
+                rounds += 1
+                replies = writer.pipeline([(command, key) for key in keys for command in ("GET", "INCR")])
+                self.assertEqual(replies[1::2], [rounds] * len(keys))
+        time.sleep(0.5)
+        self.assertEqual(writer.call("PING"), b"PONG")
+        for listener in listeners:
+            listener.send([("PING",)])
+            heard = collections.Counter(key for push in iter(listener.read, b"PONG") for key in push[1])
+            self.assertEqual(heard, dict.fromkeys(keys, rounds))
 
 
 if __name__ == "__main__":

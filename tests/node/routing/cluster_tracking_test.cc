@@ -45,7 +45,8 @@ class ClusterTrackingTest : public ClusterFixture {
     std::vector<std::string> merges_told_to(NodeId peer) {
         std::vector<std::string> keys;
         for (const Sent& sent : sent_to(peer, BusKind::written))
-            if (const auto written = decode_written(sent.body); written && written->read_age_ns)
+            if (const auto written = decode_written(sent.body);
+                written && written->event == WrittenMessage::Event::merge)
                 keys.insert(keys.end(), written->keys.begin(), written->keys.end());
         return keys;
     }
@@ -136,11 +137,15 @@ class NoLoopOnACluster : public ClusterTrackingTest {
         (*client_)("SET " + key_ + " v");
         op_ = sent_to(kB, BusKind::forward).at(0).op();
     }
-    void report_write() { answer(kB, WrittenMessage{id_, {key_}}); }
+    void report_write() {
+        answer(kB, WrittenMessage{WrittenMessage::Event::write, peer_ns(), id_, 0, {key_}});
+    }
     void reply() { answer(kB, ForwardReply{.op = op_, .bytes = "+OK\r\n"}); }
     void report_merge(NodeId replica, int64_t read_age_ms) {
-        answer(replica, WrittenMessage{0, {key_}, read_age_ms * 1'000'000});
+        const int64_t read_ns = peer_ns(read_age_ms);
+        answer(replica, WrittenMessage{WrittenMessage::Event::merge, peer_ns(), 0, read_ns, {key_}});
     }
+    int64_t peer_ns(int64_t age_ms = 0) { return clock.monotonic_ns() + (60'000 - age_ms) * 1'000'000; }
 
     std::string key_;
     Connection* client_ = nullptr;
@@ -166,7 +171,40 @@ TEST_F(NoLoopOnACluster, ReadsThatMayFollowTheWriteAreInvalidated) {
     report_merge(kC, 1);
     EXPECT_EQ(client_->take(), invalidation(key_));
     report_merge(kB, 5);
+    pass_ms(200);
     EXPECT_EQ(client_->take(), invalidation(key_)) << "a pipelined read runs there before the report arrives";
+}
+
+TEST_F(NoLoopOnACluster, AMergeJustBeforeTheWriteOnItsNodeAddsNoInvalidation) {
+    report_merge(kB, 0);
+    clock.advance_ms(1);
+    report_write();
+    reply();
+    pass_ms(200);
+    EXPECT_EQ(client_->take(), "+OK\r\n");
+}
+
+TEST_F(NoLoopOnACluster, ASlowReportIsDatedByAnEarlierMessage) {
+    const int64_t read_ns = peer_ns();
+    answer(kC, WrittenMessage{WrittenMessage::Event::merge, read_ns});
+    clock.advance_ms(1);
+    report_write();
+    reply();
+    clock.advance_ms(20);
+    answer(kC, WrittenMessage{WrittenMessage::Event::merge, peer_ns(20), 0, read_ns, {key_}});
+    pass_ms(200);
+    EXPECT_EQ(client_->take(), "+OK\r\n");
+}
+
+TEST_F(NoLoopOnACluster, ARelayMayServeTheOldValueWhileItsReportIsUnderWay) {
+    answer(kB, WrittenMessage{WrittenMessage::Event::from_relay, peer_ns(10), id_, 0, {key_}});
+    reply();
+    report_merge(kB, 15);
+    pass_ms(200);
+    EXPECT_EQ(client_->take(), "+OK\r\n");
+    report_merge(kB, 205);
+    pass_ms(200);
+    EXPECT_EQ(client_->take(), invalidation(key_));
 }
 
 TEST_F(NoLoopOnACluster, AWriteThatChangesNothingOnlyDelaysAMerge) {

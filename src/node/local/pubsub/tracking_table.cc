@@ -55,8 +55,12 @@ void TrackingTable::ran(ClientState& client, const CommandSpec& spec, Args args,
     if ((spec.flags & kReadonly) != 0 && !runs_lua(spec) && client.tracking.keeps_reads()) {
         std::vector<KeyPosition> positions;
         find_keys(spec, args, positions);
-        for (const KeyPosition& position : positions)
-            remember(client, args[static_cast<size_t>(position.index)]);
+        for (const KeyPosition& position : positions) {
+            const std::string_view key = args[static_cast<size_t>(position.index)];
+            // On a cluster, routes() has registered all but the undeclared keys of a script.
+            if (remember(client, key) && inside_another && peers_ != nullptr)
+                merge_filter_.note_late_reader(key);
+        }
     }
     if (!inside_another) end_command(client, spec);
 }
@@ -86,7 +90,7 @@ void TrackingTable::expect_own_writes(const ClientState& client, const CommandSp
     std::vector<KeyPosition> positions;
     find_keys(spec, args, positions);
     for (const KeyPosition& position : positions)
-        own_writes_.expect(args[static_cast<size_t>(position.index)]);
+        merge_filter_.expect(args[static_cast<size_t>(position.index)]);
 }
 
 void TrackingTable::routes(ClientState& client, const CommandSpec& spec, Args args, bool is_alone) {
@@ -105,7 +109,7 @@ void TrackingTable::routes(ClientState& client, const CommandSpec& spec, Args ar
     for (const KeyPosition& position : positions) remember(client, args[static_cast<size_t>(position.index)]);
 }
 
-void TrackingTable::remember(const ClientState& client, std::string_view key) {
+bool TrackingTable::remember(const ClientState& client, std::string_view key) {
     const Reader reader{client.id, client.tracking.period, client.tracking.no_loop};
     Part& part = part_of(key);
     {
@@ -118,12 +122,13 @@ void TrackingTable::remember(const ClientState& client, std::string_view key) {
         if (const auto known = std::ranges::find(found->second, client.id, &Reader::client);
             known != found->second.end()) {
             *known = reader;
-            return;
+            return false;
         }
         found->second.push_back(reader);
         items_.fetch_add(1, std::memory_order_relaxed);
     }
     make_room();
+    return true;
 }
 
 void TrackingTable::set_most_keys(uint64_t max_keys) {
@@ -176,7 +181,7 @@ void TrackingTable::tell_changed(std::span<const std::string_view> keys, uint64_
 }
 
 void TrackingTable::tell_merges(int64_t now_ns) {
-    for (OwnWrites::Merge& merge : own_writes_.take_ready(now_ns)) {
+    for (MergeFilter::Merge& merge : merge_filter_.take_ready(now_ns)) {
         const KeyChange change{KeyChange::What::changed, 0, std::move(merge.key)};
         invalidate_for_readers(change.key, merge.exempt_client, true);
         invalidate_by_prefix({&change, 1}, merge.exempt_client);
@@ -186,6 +191,13 @@ void TrackingTable::tell_merges(int64_t now_ns) {
 bool TrackingTable::any() const {
     const std::lock_guard guard(mutex_);
     return !tracking_.empty();
+}
+
+bool TrackingTable::has_no_loop(uint64_t client) {
+    bool no_loop = false;
+    if (client != 0)
+        clients_.visit(client, [&](ClientCore& core) { no_loop = core.state->tracking.no_loop; });
+    return no_loop;
 }
 
 void TrackingTable::invalidate_for_readers(std::string_view key, uint64_t by, bool is_merge) {

@@ -21,7 +21,7 @@
 #include "commands/command.h"
 #include "commands/tracking.h"
 #include "keyspace/key_news.h"
-#include "node/local/pubsub/own_writes.h"
+#include "node/local/pubsub/merge_filter.h"
 
 namespace torc {
 
@@ -50,8 +50,8 @@ class TrackingTable final : public Tracking {
     /// Sends invalidations for changes that a cluster's nodes report
     /// (keyspace/cluster_state/tracking_peers.h).
     void tell_changed(std::span<const std::string_view> keys, uint64_t by);
-    OwnWrites& own_writes() { return own_writes_; }
-    /// Sends invalidations for the merges that own_writes() has ready.
+    MergeFilter& merge_filter() { return merge_filter_; }
+    /// Sends invalidations for the merges that merge_filter() has ready.
     void tell_merges(int64_t now_ns);
     void invalidate_all();
     /// Sends one connection an invalidation of the keys, or of all keys if `keys` is null.
@@ -62,6 +62,7 @@ class TrackingTable final : public Tracking {
     void is_on_cluster(TrackingPeers& peers) { peers_ = &peers; }
 
     bool any() const;
+    bool has_no_loop(uint64_t client);
 
     /// Invalidates the keys beyond the bound. 0 means no bound.
     void set_most_keys(uint64_t max_keys);
@@ -88,7 +89,8 @@ class TrackingTable final : public Tracking {
     static constexpr size_t kParts = 64;
 
     Part& part_of(std::string_view key) { return parts_[std::hash<std::string_view>{}(key) % kParts]; }
-    void remember(const ClientState& client, std::string_view key);
+    /// Returns true if the client is a new reader of the key.
+    bool remember(const ClientState& client, std::string_view key);
     void note_own_write(const ClientState& client, const CommandSpec& spec, Args args);
     void expect_own_writes(const ClientState& client, const CommandSpec& spec, Args args);
     void update_interest();  // mutex_ is held
@@ -110,7 +112,7 @@ class TrackingTable final : public Tracking {
     std::atomic<size_t> keys_{0}, items_{0};
     std::atomic<size_t> next_part_{0};  // the next to evict from
     std::array<Part, kParts> parts_;
-    OwnWrites own_writes_;
+    MergeFilter merge_filter_;
 
     mutable std::mutex mutex_;
     std::map<uint64_t, bool> tracking_;                            // by client id; true for BCAST
