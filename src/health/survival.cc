@@ -86,6 +86,12 @@ bool needs_local_majority(const SurveyedNode& node) {
            node.text("setting_write-consistency").ends_with("_quorum");
 }
 
+/// A ring that was sharded after it had one coordinator has no fallback replicas, whatever sloppy-quorum
+/// says.
+bool sees_grown_ring(const SurveyedNode& node) {
+    return node.number("ring_has_grown") != 0;
+}
+
 /// Returns true if the node's default levels tolerate a loss.
 bool check_levels(const SurveyedNode& node, bool has_fallback, HealthFindings& findings) {
     bool tolerates = true;
@@ -134,8 +140,10 @@ bool ring_survives(const Survey& survey, HealthFindings& findings) {
         if (counts_locally) survives &= check_majority(copies, where, survey.replication_factor, findings);
     }
     survives &= check_majority(total, "", survey.replication_factor, findings);
+    const bool has_fallback =
+        usable_holders > total.all && std::ranges::none_of(survey.nodes, sees_grown_ring);
     for (const SurveyedNode& node : survey.nodes) {
-        if (!survey.is_all_linearizable) survives &= check_levels(node, usable_holders > total.all, findings);
+        if (!survey.is_all_linearizable) survives &= check_levels(node, has_fallback, findings);
         if (node.number("linearizable_groups_without_leader") == 0) continue;
         survives = false;
         findings.add(

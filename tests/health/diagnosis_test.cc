@@ -89,6 +89,14 @@ TEST_F(DiagnosisTest, LevelsCountUnlessAllKeysAreLinearizable) {
     EXPECT_TRUE(survives());
 }
 
+TEST_F(DiagnosisTest, AGrownRingHasNoFallbackReplicas) {
+    form(6, 3, "setting_write-consistency:all\nsetting_sloppy-quorum:yes\nring_has_grown:1");
+    EXPECT_FALSE(survives());
+    EXPECT_EQ(found(), "critical consistency;");
+    form(6, 3, "setting_write-consistency:quorum\nsetting_sloppy-quorum:yes\nring_has_grown:1");
+    EXPECT_TRUE(survives());
+}
+
 TEST_F(DiagnosisTest, EachFaultHasItsFinding) {
     constexpr std::pair<std::string_view, std::string_view> kCases[] = {
         {"", ""},

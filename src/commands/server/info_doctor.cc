@@ -50,6 +50,9 @@ void write_doctor_section(NodeView& node, InfoText& out) {
     const ClusterNode* const self = picture.node(picture.self);
     out.field("log_failing", self != nullptr && self->has_failing_log);
     out.field("has_cluster_seeds", !config.text("cluster-seeds").empty());
+    out.field("ring_has_grown", picture.coordinators == Coordinators::grown);
+    out.field("members_have_transactions", node.cluster()->figures().members_have_transactions);
+    out.field("configured_for_one_coordinator", config.text("cluster-coordinators") == "one");
     for (const std::string_view name : kDirectivesToSetAlike)
         out.field(fmt::format("setting_{}", name), readable(config.text(name)));
     for (const std::string_view name : kPortsToOpenAlike)
