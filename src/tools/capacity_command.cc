@@ -61,12 +61,18 @@ Result<void> set_option(CapacityOptions& options, const std::string& name, const
     if (name == "--reads") return set_number(name, value, demand.reads, 0, kMaxRate);
     if (name == "--writes") return set_number(name, value, demand.writes, 0, kMaxRate);
     if (name == "--node-rate") return set_number(name, value, demand.node_rate, 1, kMaxRate);
+    if (name == "--io-threads") return set_number(name, value, demand.io_threads, 1, 64);
     if (name == "--node-memory") return set_size(name, value, demand.node_memory);
     if (name == "--node-disk") return set_size(name, value, demand.node_disk);
     double number = 0;
     if (name == "--growth" || name == "--in-memory") {
         const auto set = set_number(name, value, number, 0, name == "--growth" ? 1e6 : 100);
         (name == "--growth" ? demand.growth : demand.in_memory) = number / 100;
+        return set;
+    }
+    if (name == "--hot-slot") {
+        const auto set = set_number(name, value, number, 0, 100);
+        demand.hot_slot = number / 100;
         return set;
     }
     if (name == "--replicas") {
@@ -94,7 +100,7 @@ Result<CapacityOptions> parse_capacity_options(const std::vector<std::string>& a
     line.option("--user", options.user);
     line.option("--server", options.server);
     for (const char* name : {"--reads", "--writes", "--node-rate", "--node-memory", "--node-disk", "--growth",
-                             "--in-memory", "--replicas", "--keys"})
+                             "--in-memory", "--hot-slot", "--io-threads", "--replicas", "--keys"})
         line.option(name,
                     [&options, name](const std::string& value) { return set_option(options, name, value); });
     options.source.add_to(line);
@@ -188,11 +194,12 @@ int run_capacity(const std::vector<std::string>& arguments) {
     const auto data = options ? measure_all(*options) : Result<DataSize>(fail(options.error()));
     if (!data) return report_failure("capacity", data.error());
     using Unit = Figure::Unit;
-    std::vector<Figure> figures = {{"keys", data->keys, Unit::count, "in the current data"},
-                                   {"memory", memory_of(*data, options->demand.in_memory), Unit::bytes,
-                                    "for one node that holds all current data"},
-                                   {"disk", disk_of(*data, options->demand.in_memory), Unit::bytes,
-                                    "for one node that holds all current data, before any overwrites"}};
+    std::vector<Figure> figures = {
+        {"keys", data->keys, Unit::count, "in the current data"},
+        {"memory", memory_of(*data, options->demand.in_memory), Unit::bytes,
+         "for one idle node that holds all current data; size machines by memory_per_node"},
+        {"disk", disk_of(*data, options->demand.in_memory), Unit::bytes,
+         "for one node that holds all current data, before any overwrites"}};
     const ClusterSize size = size_cluster(*data, options->demand);
     figures.insert(figures.end(), size.figures.begin(), size.figures.end());
     print(figures, options->json);

@@ -189,9 +189,10 @@ Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& si
     for (const auto& [kind, group] : groups_) {
         const auto before = server.use();
         if (!before) return fail(before.error());
-        double payload = 0;
+        double payload = 0, expiring = 0;
         for (const SampleKey& key : group.kept) {
             payload += static_cast<double>(key.payload.size());
+            expiring += key.expires ? 1 : 0;
             const std::string_view at = key.expires ? kFarAhead : "0";
             if (auto sent = server.pipe().send({"RESTORE", key.name, at, key.payload, "REPLACE", "ABSTTL"});
                 !sent)
@@ -209,6 +210,7 @@ Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& si
         size.log_bytes += logged;
         size.value_bytes += group.payload_bytes * all;
         const double keys = group.keys * all;
+        size.expiring_keys += keys * expiring / static_cast<double>(group.kept.size());
         const bool paged = !cluster && kind.first != 0 && records / keys > kPagedFrom;
         if (paged) pages += records / kBytesOfPage;
         const double entries = keys + (paged ? records / kBytesOfPage : 0);

@@ -10,6 +10,14 @@ namespace {
 
 /// The allocator's overhead, from partly filled pages. The index has more of it, since its arrays grow.
 constexpr double kRecordSlack = 1.05, kIndexSlack = 1.4;
+constexpr double kExpiryBytes = 25;  // of a key in its shard's timing wheel
+/// A key's version grows by this much once other nodes have coordinated writes to it.
+constexpr double kLaterVersionBytes = 32;
+/// Clients and scripts count toward maxmemory, and so do a cluster's links, hash trees and tombstones.
+constexpr double kServerBufferBytes = 8 << 20, kClusterBufferBytes = 24 << 20, kThreadBytes = 2 << 20;
+/// Collections that grow element by element are larger than the restored ones of the sample.
+constexpr double kSampleMargin = 1.05;
+constexpr double kMinMaxmemoryBytes = 64 << 20;
 constexpr double kHintBytes = 48;          // of a record in a sealed segment
 constexpr double kReserveBytes = 4 << 20;  // the file RESERVE
 constexpr double kSegmentBytes = 64 << 20;
@@ -35,10 +43,32 @@ double share_of_largest_slot(const DataSize& data) {
     return data.value_bytes == 0 ? 0 : data.largest_slot_bytes / data.value_bytes;
 }
 
+/// Returns the maxmemory under which a busy node keeps the wanted values in memory.
+double maxmemory_of(const DataSize& held, const Demand& demand) {
+    const double at_rest = memory_of(held, demand.in_memory) - held.process_bytes;
+    const double stale_expiries = held.expiring_keys * kExpiryBytes * share_in_log(demand.in_memory);
+    const double overhead = demand.cluster
+                                ? kClusterBufferBytes + held.keys * kLaterVersionBytes * demand.in_memory
+                                : kServerBufferBytes;
+    return std::max(at_rest * kSampleMargin + stale_expiries + overhead + demand.io_threads * kThreadBytes,
+                    kMinMaxmemoryBytes);
+}
+
+/// Returns the memory of a machine whose automatic limit (base/memory/automatic_limit) is `maxmemory`.
+double machine_memory_for(double maxmemory) {
+    return (1.25 * maxmemory + (30 << 20)) / 0.9;
+}
+
+/// Returns the fullest node's share of work that `copies` of the `nodes` do. It has all of the `unsplit`
+/// part.
+double share_of_fullest(double unsplit, double copies, double nodes) {
+    return std::min(1.0, unsplit + (1 - unsplit) * copies / nodes * kUneven);
+}
+
 /// The load on the fullest node while one node is down.
 struct Load {
     double share = 1;  // of one copy
-    double memory = 0, disk = 0, commands = 0, network = 0, disk_writes = 0;
+    double maxmemory = 0, memory = 0, disk = 0, commands = 0, network = 0, disk_writes = 0;
 };
 
 Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
@@ -46,24 +76,26 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     const double copies = demand.replicas;
     const double quorum = std::floor(copies / 2) + 1;
     Load load;
-    const double unsplit = share_of_largest_slot(data);
-    load.share = demand.cluster ? std::min(1.0, unsplit + (1 - unsplit) * copies / left * kUneven) : 1;
+    load.share = share_of_fullest(share_of_largest_slot(data), copies, left);
     DataSize held = data;
-    for (double* part : {&held.records, &held.record_bytes, &held.index_bytes, &held.log_bytes,
-                         &held.table_bytes, &held.table_index_bytes})
+    for (double* part : {&held.keys, &held.expiring_keys, &held.records, &held.record_bytes,
+                         &held.index_bytes, &held.log_bytes, &held.table_bytes, &held.table_index_bytes})
         *part *= load.share * (1 + demand.growth);
-    load.memory = memory_of(held, demand.in_memory);
+    load.maxmemory = maxmemory_of(held, demand);
+    load.memory = machine_memory_for(load.maxmemory);
     load.disk = kSpace * (held.log_bytes + kHintBytes * held.records) * share_in_log(demand.in_memory) +
                 tables_of(held, demand.in_memory) + 4 * kSegmentBytes + kReserveBytes;
     const double value = data.keys == 0 ? 0 : data.value_bytes / data.keys;
-    load.commands = (demand.reads * std::min(quorum, copies) + demand.writes * copies) / left;
+    const double writes = demand.writes * share_of_fullest(demand.hot_slot, copies, left);
+    load.commands = demand.reads * share_of_fullest(demand.hot_slot, quorum, left) + writes;
     // A plain client asks any node, which forwards commands for other nodes' keys.
     const double forwarded = demand.cluster ? 1 : 0;
+    const double answered = demand.reads * share_of_fullest(demand.hot_slot, 1, left);
     load.network =
-        (demand.reads * (1 + forwarded) + demand.writes * (copies + forwarded)) * (value + kWrapping) / left;
+        (answered + writes + (demand.reads + demand.writes) * forwarded / left) * (value + kWrapping);
     const double record = data.keys == 0 ? 0 : data.log_bytes / data.keys;
     const double merged = data.keys == 0 ? 0 : tables_of(data, demand.in_memory) / data.keys / kUnmerged;
-    load.disk_writes = demand.writes * (record * kSpace + merged) * copies / left;
+    load.disk_writes = writes * (record * kSpace + merged);
     return load;
 }
 
@@ -82,11 +114,20 @@ std::string why_so_many(const DataSize& data, const Demand& demand, unsigned nod
     const char* const short_of = fewer.commands > demand.node_rate                              ? "load"
                                  : demand.node_memory != 0 && fewer.memory > demand.node_memory ? "memory"
                                                                                                 : "disk";
-    return fmt::format("with one node fewer and one node down, the others would exceed their {} limit",
-                       short_of);
+    return fmt::format(
+        "with one node fewer and one node down, the others would exceed their {} limit. If the ring has one "
+        "coordinator, shard it with TORC.RING COORDINATORS AUTO",
+        short_of);
 }
 
 std::string why_none_suffice(const DataSize& data, const Demand& demand, unsigned max_nodes) {
+    if (const double least = machine_memory_for(kMinMaxmemoryBytes);
+        demand.node_memory != 0 && demand.node_memory < least)
+        return fmt::format("a node needs at least {:.0f} MB: raise --node-memory", std::ceil(least / 1e6));
+    Demand spread = demand;
+    spread.hot_slot = 0;
+    if (carries(load_of(data, spread, max_nodes), demand))
+        return "one node must serve the busiest slot: split its keys, or raise --node-rate";
     DataSize even = data;
     even.largest_slot_bytes = 0;
     if (carries(load_of(even, demand, max_nodes), demand))
@@ -102,7 +143,7 @@ std::string why_none_suffice(const DataSize& data, const Demand& demand, unsigne
 
 double memory_of(const DataSize& data, double in_memory) {
     return data.process_bytes + data.record_bytes * kRecordSlack * in_memory +
-           data.index_bytes * kIndexSlack * share_in_log(in_memory) +
+           (data.index_bytes * kIndexSlack + data.expiring_keys * kExpiryBytes) * share_in_log(in_memory) +
            (in_memory == 1 ? 0 : data.table_index_bytes);
 }
 
@@ -136,7 +177,9 @@ ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
     size.figures = {
         {"nodes", static_cast<double>(nodes), Unit::count, why_so_many(data, demand, nodes, min_nodes)},
         {"memory_per_node", load.memory, Unit::bytes,
-         fmt::format("{}{}: records, index and allocator overhead{}", part, grown, cold)},
+         "for the machine or container: maxmemory_per_node, fragmentation, the log's buffers and the kernel"},
+        {"maxmemory_per_node", load.maxmemory, Unit::bytes,
+         fmt::format("{}{}: records, index and buffers{}", part, grown, cold)},
         {"disk_per_node", load.disk, Unit::bytes,
          demand.in_memory == 1
              ? "twice the live data, which is compaction's limit for the log, plus four segments of 64 MB"

@@ -5,6 +5,7 @@ looked at.
 usage: capacity_test.py SERVER TORC [--quick] [--megabytes N] [--only WORD]
 
 Prints a line for each shape of data: what was foretold, what came, and how far off that is. Fails beyond 10 %.
+Then it checks that busy nodes of the advised size keep all values in memory, and that their peak fits.
 """
 import argparse
 import json
@@ -13,8 +14,8 @@ import random
 import subprocess
 import time
 
-from harness.cluster import PATIENT
-from harness.node import Node, Workplace
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace, figure
 from harness.wait import wait_for
 
 # Type, key, value and field in bytes, elements.
@@ -24,6 +25,8 @@ SHAPES = [("string", 16, 10, 0, 1), ("string", 30, 100, 0, 1), ("string", 20, 20
           ("stream", 20, 40, 5, 10), ("stream", 20, 40, 5, 5000)]
 ON_A_CLUSTER = [("string", 30, 100, 0, 1), ("hash", 20, 20, 8, 10), ("zset", 20, 30, 0, 1000)]
 QUICK = SHAPES[1:2] + SHAPES[3:4] + SHAPES[6:8] + SHAPES[10:12]
+# Nodes, and the shape of keys that all expire.
+BUSY = [(1, ("string", 20, 100, 0, 1)), (3, ("string", 20, 1000, 0, 1)), (3, ("hash", 20, 200, 8, 10))]
 ALLOWED = 0.10
 LETTERS = b"abcdefghijklmnopqrstuvwxyz"
 NOISE = bytes(random.Random(1).choices(LETTERS, k=1 << 20))
@@ -84,7 +87,7 @@ def on_disk(directory):
 def foretell(words, *options):
     said = subprocess.run([words.torc, "capacity", "--server", words.server, "--json", *options], check=True,
                           capture_output=True, text=True)
-    return {name: figure["value"] for name, figure in json.loads(said.stdout).items()}
+    return {name: entry["value"] for name, entry in json.loads(said.stdout).items()}
 
 
 class Truth:
@@ -120,13 +123,43 @@ def compare(what, said, truth):
     return not bad
 
 
-def check_shape(words, shape, cluster):
+def describe(words, shape):
+    """Returns the number of keys, and their description for --keys."""
     kind, key, value, field, elements = shape
     count = max(2, words.megabytes * 1_000_000 // (key + elements * (value + field + 16) + 30))
-    described = f"{count}:{kind}:key={key},value={value},elements={elements}" + (f",field={field}" if field else "")
+    return count, f"{count}:{kind}:key={key},value={value},elements={elements}" + (f",field={field}" if field else "")
+
+
+def check_peak(words, nodes, shape):
+    """A container of memory_per_node sets maxmemory_per_node as its limit, so the directive stands in for one."""
+    count, described = describe(words, shape)
+    said = foretell(words, "--keys", described + ",expires=1", "--io-threads", "4",
+                    *(["--single"] if nodes == 1 else []))
+    options = ["--maxmemory", str(said["maxmemory_per_node"]), "--io-threads", "4", *PATIENT]
+    names = [b"%0*d" % (shape[1], number) for number in range(count)]
+    with Workplace("capacity") as root:
+        servers = (Cluster(words.server, root, options).form(nodes).nodes if nodes > 1
+                   else [Node(words.server, root, "busy", options).start().wait_ready()])
+        for server in (servers[0], servers[-1]):
+            with server.client(60) as client:
+                for begin in range(0, count, 300):
+                    replies = client.pipeline([step for name in names[begin:begin + 300] for step in
+                                               (["DEL", name], command(shape, name), ["EXPIRE", name, 3600])])
+                    assert not any(isinstance(reply, Exception) for reply in replies), replies
+        peak = max(server.peak_bytes() for server in servers)
+        cold = sum(figure(server, "cold_keys") for server in servers)
+        for server in servers:
+            server.kill()
+    print(f"{described} on {nodes}: {said['memory'] / 1e6:.0f} MB idle, {said['memory_per_node'] / 1e6:.0f} advised, "
+          f"{peak / 1e6:.0f} at the peak; {cold} values left memory", flush=True)
+    assert said["memory_per_node"] / 2.5 < peak < said["memory_per_node"] and cold == 0
+
+
+def check_shape(words, shape, cluster):
+    count, described = describe(words, shape)
     said = foretell(words, "--keys", described, *([] if cluster else ["--single"]))
     with Workplace("capacity") as root:
-        payload = stream_payload(words, root, shape) if kind == "stream" else None
+        payload = stream_payload(words, root, shape) if shape[0] == "stream" else None
         truth = Truth(words, root, cluster)
         with truth.node.client(60) as client:
             fill(client, shape, count, payload)
@@ -179,7 +212,7 @@ def main():
     parser.add_argument("server")
     parser.add_argument("torc")
     parser.add_argument("--megabytes", type=int, default=60, help="of data, for each shape")
-    parser.add_argument("--only", default="", help="one type")
+    parser.add_argument("--only", default="", help="one type, or 'peak'")
     parser.add_argument("--quick", action="store_true", help="each type once, small or large")
     words = parser.parse_args()
     good = True
@@ -187,6 +220,9 @@ def main():
         for shape in shapes:
             if words.only in shape[0]:
                 good &= check_shape(words, shape, cluster)
+    if words.only in ("", "peak"):
+        for nodes, shape in BUSY:
+            check_peak(words, nodes, shape)
     if not words.only:
         good &= check_sampled(words)
         check_hash_tag(words)

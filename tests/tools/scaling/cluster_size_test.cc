@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/memory/automatic_limit.h"
+
 namespace torc {
 namespace {
 
@@ -30,9 +32,37 @@ double figure(const ClusterSize& size, const std::string& name) {
 TEST(ClusterSize, WithThreeNodesEachHasAll) {
     const ClusterSize size = size_cluster(some_data(), {});
     EXPECT_EQ(size.nodes, 3u);
-    EXPECT_DOUBLE_EQ(figure(size, "memory_per_node"), memory_of(some_data()));
+    EXPECT_GT(figure(size, "maxmemory_per_node"), memory_of(some_data()));
     EXPECT_GT(figure(size, "disk_per_node"), 2 * some_data().log_bytes);
     for (const Figure& one : size.figures) EXPECT_FALSE(one.reason.empty()) << one.name;
+}
+
+TEST(ClusterSize, TheAdvisedMachineSetsTheAdvisedLimitByItself) {
+    const ClusterSize size = size_cluster(some_data(), {});
+    const auto bytes = static_cast<uint64_t>(figure(size, "memory_per_node"));
+    AutomaticLimit limit;
+    limit.update({bytes, std::nullopt, bytes});
+    EXPECT_NEAR(static_cast<double>(limit.bytes()), figure(size, "maxmemory_per_node"), 100);
+}
+
+TEST(ClusterSize, ThreadsTakeMemory) {
+    EXPECT_GT(figure(size_cluster(some_data(), {.io_threads = 64}), "maxmemory_per_node"),
+              figure(size_cluster(some_data(), {}), "maxmemory_per_node") + 1e8);
+}
+
+TEST(ClusterSize, ExpiriesTakeMemory) {
+    DataSize data = some_data();
+    data.expiring_keys = data.keys;
+    EXPECT_GE(memory_of(data), memory_of(some_data()) + 20 * data.keys);
+}
+
+TEST(ClusterSize, NoNodeIsAdvisedThatTakesNoLoad) {
+    // With one node down, each of three or four nodes gets every write.
+    EXPECT_EQ(size_cluster(some_data(), {.writes = 45'000}).nodes, 3u);
+    EXPECT_EQ(size_cluster(some_data(), {.writes = 55'000}).nodes, 5u);
+    const ClusterSize none = size_cluster(some_data(), {.writes = 100'000, .hot_slot = 0.6});
+    EXPECT_EQ(none.nodes, 0u);
+    EXPECT_TRUE(none.figures[0].reason.contains("busiest slot"));
 }
 
 TEST(ClusterSize, SmallerMachinesAreMore) {
@@ -42,13 +72,13 @@ TEST(ClusterSize, SmallerMachinesAreMore) {
     EXPECT_GT(size.nodes, 6u);
     EXPECT_LE(figure(size, "memory_per_node"), 8 * kGb);
     // One fewer wouldn't hold three copies with one of them down.
-    EXPECT_GT(memory_of(some_data()) * 3 / (size.nodes - 2), 7.5 * kGb);
+    EXPECT_GT(figure(size_cluster(some_data(), {}), "memory_per_node") * 3 / (size.nodes - 2), 7.5 * kGb);
 }
 
 TEST(ClusterSize, TheLargestSlotMustFitOnOneNode) {
     const Demand demand{.node_memory = 8 * kGb};
     DataSize data = some_data();
-    data.largest_slot_bytes = data.value_bytes / 4;
+    data.largest_slot_bytes = data.value_bytes / 8;
     EXPECT_GT(size_cluster(data, demand).nodes, size_cluster(some_data(), demand).nodes);
     data.largest_slot_bytes = data.value_bytes / 2;
     const ClusterSize none = size_cluster(data, demand);
@@ -71,7 +101,7 @@ TEST(ClusterSize, GrowthAndValuesOnDisk) {
     Demand demand;
     const double now = figure(size_cluster(some_data(), demand), "memory_per_node");
     demand.growth = 1;
-    EXPECT_NEAR(figure(size_cluster(some_data(), demand), "memory_per_node"), 2 * now, 1e8);
+    EXPECT_NEAR(figure(size_cluster(some_data(), demand), "memory_per_node"), 2 * now, 2e8);
     demand.in_memory = 0;
     EXPECT_LT(figure(size_cluster(some_data(), demand), "memory_per_node"), 0.2 * now);
 }
@@ -82,7 +112,7 @@ TEST(ClusterSize, ColdKeysAreInTables) {
     const ClusterSize hot = size_cluster(some_data(), demand);
     demand.in_memory = 0;
     const ClusterSize cold = size_cluster(some_data(), demand);
-    EXPECT_LT(figure(cold, "memory_per_node"), some_data().index_bytes / 2);
+    EXPECT_LT(figure(cold, "maxmemory_per_node"), some_data().index_bytes / 2);
     EXPECT_GT(figure(cold, "memory_per_node"), some_data().table_index_bytes);
     EXPECT_NEAR(disk_of(some_data(), 0), 6.15 * kGb, 0.01 * kGb);
     EXPECT_LT(figure(cold, "disk_per_node"), figure(hot, "disk_per_node") / 2);
