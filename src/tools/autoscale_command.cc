@@ -123,6 +123,9 @@ class Autoscale {
         }
         auto status = cluster_.status();
         if (!status) return problem_ = status.error().message, std::nullopt;
+        if (needs_slot_shares(*status, config_.rules))
+            if (const auto measured = cluster_.measure_slots(*status); !measured)
+                return problem_ = measured.error().message, std::nullopt;
         return *status;
     }
 
@@ -130,6 +133,8 @@ class Autoscale {
         switch (advice.act) {
             case Advice::Act::start_machine:
                 return "start a machine";
+            case Advice::Act::shard:
+                return "shard the ring over its spares";
             case Advice::Act::drain:
                 return "drain " + advice.node;
             case Advice::Act::end_machine:
@@ -149,6 +154,8 @@ class Autoscale {
             case Advice::Act::start_machine:
             case Advice::Act::drain:
                 return begin(advice, status, now_ms);
+            case Advice::Act::shard:
+                return shard(now_ms);
             case Advice::Act::end_machine:
                 return run(config_.stop_command, "stop", advice.node, status, now_ms);
             case Advice::Act::forget:
@@ -159,6 +166,12 @@ class Autoscale {
                 break;
         }
         return {};
+    }
+
+    Result<void> shard(int64_t now_ms) {
+        auto sharded = cluster_.shard();
+        if (!sharded && sharded.error().kind == ErrorKind::refused) scaler_.command_failed(now_ms);
+        return sharded;
     }
 
     static unsigned members_of(const ScalingStatus& status) {

@@ -52,6 +52,15 @@ Setter command(Words AutoscaleConfig::* into) {
     };
 }
 
+bool set_shard(AutoscaleConfig& config, const Words& words) {
+    using enum ScalingRules::Shard;
+    static const std::map<std::string, ScalingRules::Shard> kChoices = {
+        {"auto", automatic}, {"yes", yes}, {"no", no}};
+    if (words.size() != 1 || !kChoices.contains(words[0])) return false;
+    config.rules.shard = kChoices.at(words[0]);
+    return true;
+}
+
 const std::map<std::string, Setter>& directives() {
     static const std::map<std::string, Setter> kDirectives = {
         {"nodes",
@@ -71,6 +80,7 @@ const std::map<std::string, Setter>& directives() {
         {"grow-memory", threshold(&ScalingRules::memory, 100, 100)},
         {"grow-disk", threshold(&ScalingRules::disk, 100, 100)},
         {"shrink-below", threshold(&ScalingRules::calm, 100, 90)},
+        {"shard", set_shard},
         {"min-nodes", nodes(&ScalingRules::min_nodes)},
         {"max-nodes", nodes(&ScalingRules::max_nodes)},
         {"least-nodes", nodes(&ScalingRules::min_nodes)},  // alias of min-nodes

@@ -4,8 +4,12 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
+#include <utility>
 
 #include "base/random/secure_random.h"
+#include "base/types.h"
+#include "cluster/wire/slots.h"
 #include "tools/command.h"
 
 namespace torc {
@@ -21,6 +25,11 @@ ScalingNode::Role role_in(const std::string& text) {
     if (text == "member") return Role::member;
     if (text == "joining") return Role::joining;
     return text == "leaving" ? Role::leaving : Role::outside;
+}
+
+double largest_share_of(const std::vector<double>& parts) {
+    const double sum = std::reduce(parts.begin(), parts.end());
+    return sum == 0 ? 0 : std::ranges::max(parts) / sum;
 }
 
 }  // namespace
@@ -74,8 +83,15 @@ Result<bool> ScaledCluster::hold_lead(int64_t for_ms) {
     return renewed ? Result<bool>(renewed->number() == 1) : fail(renewed.error());
 }
 
-Result<void> ScaledCluster::ask_node(ScalingNode& node) {
-    const auto reply = ask({"TORC.ON", node.id, "INFO"});
+double ScaledCluster::forwarded_rate(const std::string& node, double forwards_received) {
+    const Forwards now{forwards_received, std::chrono::steady_clock::now()};
+    const Forwards before = std::exchange(forwards_.try_emplace(node, now).first->second, now);
+    if (now.received <= before.received) return 0;  // a restart resets the counter
+    return (now.received - before.received) / std::chrono::duration<double>(now.at - before.at).count();
+}
+
+Result<void> ScaledCluster::ask_node(ScalingNode& node, ScalingStatus& status) {
+    const auto reply = ask({"TORC.ON", node.id, "INFO", "default", "doctor"});
     if (!reply) return fail(reply.error());
     const auto field = [&](std::string_view name) {
         return static_cast<double>(info_number(reply->text, name));
@@ -84,13 +100,18 @@ Result<void> ScaledCluster::ask_node(ScalingNode& node) {
     const double memory = limit != 0 ? limit : field("total_system_memory");
     const double stored = field("log_bytes") + field("table_bytes");
     const double disk = stored + field("disk_free_bytes");
-    node.load = field("instantaneous_ops_per_sec");
+    node.load = field("instantaneous_ops_per_sec") + forwarded_rate(node.id, field("forwards_received"));
     node.memory = memory == 0 ? 0 : field("used_memory") / memory;
     node.disk = disk == 0 ? 0 : stored / disk;
     node.hints = static_cast<uint64_t>(field("hints_pending"));
     node.retains_log = field("log_retention_oldest_time") != 0;
     node.backup_runs = field("backup_leases") != 0;
     node.last_backup_ms = info_number(reply->text, "last_backup_time") * 1000;
+    node.has_redis_replica = field("redis_replicas") != 0;
+    node.allows_transactions = field("members_have_transactions") != 0;
+    node.wants_one_coordinator =
+        field("configured_for_one_coordinator") != 0 || reply->text.contains("\nsetting_sentinel-port:set");
+    status.has_grown |= field("ring_has_grown") != 0;
     return {};
 }
 
@@ -118,6 +139,7 @@ Result<ScalingStatus> ScaledCluster::status() {
             member["hostname"].text + client.substr(std::min(client.rfind(':'), client.size()));
         for (const std::string& named : configured_) node.stays |= named == client || named == by_name;
         node.role = role_in(member["ring"].text);
+        node.is_spare = std::ranges::count((*ring)["spares"].items, node.id, &ReplyTree::text) != 0;
         node.alive = member["state"].text == "alive";
         node.in_sync = member["unsettled-shards"].number() == 0;
         const bool in_ring = node.role != ScalingNode::Role::outside;
@@ -126,10 +148,34 @@ Result<ScalingStatus> ScaledCluster::status() {
             if (seeds++ < kMaxSeeds) seeds_ += (seeds_.empty() ? "" : ",") + member["bus"].text;
         }
         if (node.alive && (in_ring || (status.note && status.note->node == node.id)))
-            if (auto asked = ask_node(node); !asked) return fail(asked.error());
+            if (auto asked = ask_node(node, status); !asked) return fail(asked.error());
         status.nodes.push_back(std::move(node));
     }
     return status;
+}
+
+Result<void> ScaledCluster::measure_slots(ScalingStatus& status) {
+    std::vector<double> keys(kSlots), recent_cpu_us(kSlots);
+    slot_cpu_us_.resize(kSlots);
+    for (const ScalingNode& node : status.nodes) {
+        if (node.role == ScalingNode::Role::outside) continue;
+        const auto rows = ask({"TORC.ON", node.id, "CLUSTER", "SLOT-STATS", "SLOTSRANGE", "0", "16383"});
+        // An older release or an ACL may refuse the command. The shares then stay unknown.
+        if (!rows) return rows.error().kind == ErrorKind::refused ? Result<void>() : fail(rows.error());
+        for (const ReplyTree& row : rows->items) {
+            if (row.items.size() != 2) continue;
+            const size_t slot = static_cast<size_t>(row.items[0].number()) % kSlots;
+            const auto cpu_us = static_cast<double>(row.items[1]["cpu-usec"].number());
+            keys[slot] = static_cast<double>(row.items[1]["key-count"].number());
+            recent_cpu_us[slot] = std::max(0.0, cpu_us - std::exchange(slot_cpu_us_[slot], cpu_us));
+        }
+    }
+    // The autoscaler's own lease is no load, even if it is all that the slots have seen.
+    keys[key_slot(kLeadKey)] = std::max(0.0, keys[key_slot(kLeadKey)] - 1);
+    recent_cpu_us[key_slot(kLeadKey)] = recent_cpu_us[key_slot(kStepKey)] = 0;
+    status.slot_share_of_keys = largest_share_of(keys);
+    status.slot_share_of_load = largest_share_of(recent_cpu_us);
+    return {};
 }
 
 Result<bool> ScaledCluster::note(const ScalingNote& note) {
@@ -142,12 +188,18 @@ Result<void> ScaledCluster::erase_note() {
     return gone ? Result<void>() : fail(gone.error());
 }
 
+Result<void> ScaledCluster::shard() {
+    const auto asked = ask({"TORC.RING", "COORDINATORS", "AUTO"});
+    return asked ? Result<void>() : fail(asked.error());
+}
+
 Result<void> ScaledCluster::drain(const std::string& node) {
     const auto asked = ask({"TORC.ON", node, "TORC.DRAIN"});
     return asked ? Result<void>() : fail(asked.error());
 }
 
 Result<void> ScaledCluster::forget(const std::string& node, const ScalingStatus& status) {
+    forwards_.erase(node);
     for (const ScalingNode& other : status.nodes) {
         if (other.id == node || !other.alive) continue;
         const auto asked = ask({"TORC.ON", other.id, "CLUSTER", "FORGET", node});

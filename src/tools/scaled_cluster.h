@@ -1,6 +1,8 @@
 // The autoscaler's queries and commands to a cluster. Any node answers for all. One thread, which blocks.
 #pragma once
 
+#include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,10 +22,14 @@ class ScaledCluster {
     Result<bool> hold_lead(int64_t for_ms);
     /// Fails if a live node doesn't report its state.
     Result<ScalingStatus> status();
+    /// Adds the slots' shares. The share of the load covers the time since the last call, and needs
+    /// cluster-slot-stats-enabled.
+    Result<void> measure_slots(ScalingStatus& status);
 
     /// Records a step. Returns false if another step is already recorded.
     Result<bool> note(const ScalingNote& note);
     Result<void> erase_note();
+    Result<void> shard();
     Result<void> drain(const std::string& node);
     /// Makes all other live nodes forget this one.
     Result<void> forget(const std::string& node, const ScalingStatus& status);
@@ -34,7 +40,16 @@ class ScaledCluster {
     /// An error reply is ErrorKind::refused. After a lost connection, the next call tries the next address.
     Result<ReplyTree> ask(const CommandPipe::Words& words);
     Result<void> connect();
-    Result<void> ask_node(ScalingNode& node);
+    Result<void> ask_node(ScalingNode& node, ScalingStatus& status);
+    /// Returns the commands per second that the node has run for other nodes since the last call.
+    double forwarded_rate(const std::string& node, double forwards_received);
+
+    struct Forwards {
+        double received = 0;
+        std::chrono::steady_clock::time_point at;
+    };
+    std::map<std::string, Forwards> forwards_;  // by node
+    std::vector<double> slot_cpu_us_;
 
     std::vector<std::string> configured_, known_;
     std::string user_, own_mark_, seeds_;

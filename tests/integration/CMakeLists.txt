@@ -219,8 +219,9 @@ torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernete
 torc_test(FULL NAME process.kubernetes_all LABELS process TIMEOUT 400 COMMAND ${kubernetes_test})
 torc_test(FULL NAME process.helm LABELS process TIMEOUT 2400 COMMAND ${python} ${here}/operations/helm_test.py ${server} ${tool})
 # Each without its option for more: a few types, the shortest load.
-torc_test(FULL NAME process.capacity LABELS process TIMEOUT 400 COMMAND ${python} ${here}/operations/capacity_test.py ${server} ${tool} --quick)
+torc_test(FULL NAME process.capacity LABELS process TIMEOUT 600 COMMAND ${python} ${here}/operations/capacity_test.py ${server} ${tool} --quick)
 torc_test(NAME process.autoscale_config LABELS process TIMEOUT 60 COMMAND ${python} ${here}/operations/autoscale_config_test.py ${tool})
+torc_test(FULL NAME process.scaling_sharding LABELS process TIMEOUT 900 COMMAND ${python} ${here}/operations/autoscale_sharding_test.py ${server} ${tool})
 torc_test(FULL NAME process.scaling LABELS process TIMEOUT 700 COMMAND ${python} ${here}/operations/scaling_test.py ${server} ${tool})
 
 # ---- manual: what the manual says

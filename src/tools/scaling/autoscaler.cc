@@ -19,12 +19,17 @@ Advice wait(std::string why) {
     return {Act::wait, "", std::move(why)};
 }
 
+bool has_spares(const ScalingStatus& status) {
+    return std::ranges::any_of(status.nodes, &ScalingNode::is_spare);
+}
+
 /// Returns why the cluster must not be changed now, or "".
 std::string why_not_well(const ScalingStatus& status) {
     for (const ScalingNode& node : status.nodes)
         if (node.role != Role::outside && !node.alive)
             return fmt::format("{} is not responding: waiting until it returns or is replaced", node.address);
     if (status.moving) return "a ring change is in progress";
+    if (has_spares(status) && !status.has_one_coordinator) return "the spares are getting their data";
     for (const ScalingNode& node : status.nodes)
         if (node.role != Role::outside && !node.in_sync)
             return fmt::format("{} is catching up with the other replicas", node.address);
@@ -39,14 +44,19 @@ unsigned members_of(const ScalingStatus& status) {
 struct Measure {
     double ScalingNode::* value;
     double ScalingRules::* threshold;
+    double ScalingStatus::* slot_share;
     double shown_times;
     std::string_view unit;
+
+    bool is_load() const { return value == &ScalingNode::load; }
 };
 
 constexpr Measure kMeasures[] = {
-    {&ScalingNode::load, &ScalingRules::load, 1, "commands per second"},
-    {&ScalingNode::memory, &ScalingRules::memory, 100, "% of its memory in use"},
-    {&ScalingNode::disk, &ScalingRules::disk, 100, "% of its disk in use"},
+    {&ScalingNode::load, &ScalingRules::load, &ScalingStatus::slot_share_of_load, 1, "commands per second"},
+    {&ScalingNode::memory, &ScalingRules::memory, &ScalingStatus::slot_share_of_keys, 100,
+     "% of its memory in use"},
+    {&ScalingNode::disk, &ScalingRules::disk, &ScalingStatus::slot_share_of_keys, 100,
+     "% of its disk in use"},
 };
 
 /// The values of one measure on the members.
@@ -67,14 +77,54 @@ struct Spread {
     std::string_view fullest;
 };
 
+/// Returns why a ring with one coordinator must keep it, or "".
+std::string why_not_to_shard(const ScalingStatus& status, const ScalingRules& rules) {
+    if (rules.shard == ScalingRules::Shard::no) return "the autoscaler's file says 'shard no'";
+    for (const ScalingNode& node : status.nodes) {
+        if (node.role == Role::outside) continue;
+        if (node.has_redis_replica)
+            return fmt::format("{} has a Redis replica, which can't follow a sharded ring", node.address);
+        if (!node.allows_transactions) return "a member may run an older release. Upgrade all nodes";
+        if (node.wants_one_coordinator && rules.shard != ScalingRules::Shard::yes)
+            return fmt::format(
+                "{} has 'cluster-coordinators one' or a sentinel-port. Use larger machines, or put 'shard "
+                "yes' in the autoscaler's file",
+                node.address);
+    }
+    return "";
+}
+
+/// A new node takes a part of what all nodes share, but not of what only some have.
+bool is_hot_spot(const ScalingStatus& status, const Measure& measure, double threshold) {
+    const Spread spread(status, measure);
+    const auto overloaded = std::ranges::count_if(status.nodes, [&](const ScalingNode& node) {
+        return node.role != Role::outside && node.*measure.value > threshold;
+    });
+    const bool others_have_room = spread.mean <= threshold || 2 * overloaded < members_of(status);
+    return others_have_room && spread.max - spread.min > threshold;
+}
+
 /// Returns why a further node would not relieve the fullest one, or "". The text has no figures, so the log
 /// doesn't repeat it.
-std::string why_no_node_helps(const ScalingStatus& status, const Spread& spread, double threshold) {
-    if (status.has_one_coordinator && members_of(status) >= status.replicas)
-        return "load is high, but a new node would be a spare without keys, because one node coordinates all "
-               "slots. Use larger machines, or add a node and send TORC.RING COORDINATORS AUTO";
-    // A new node takes a part of what all nodes share, but not of what only some have.
-    if (spread.mean <= threshold && spread.max - spread.min > threshold)
+std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& rules,
+                              const Measure& measure) {
+    const double threshold = rules.*measure.threshold;
+    const Spread spread(status, measure);
+    if (members_of(status) < status.replicas && (status.has_one_coordinator || !measure.is_load()))
+        return "load is high, but a new node would only hold another copy of all keys. Add nodes up to the "
+               "replication factor, or lower it";
+    // Sharding still pays if it can take most of the load away from the slot's node.
+    if (const double share = status.*measure.slot_share; share > 0.5 && spread.max * share > threshold)
+        return "load is high, but one slot alone exceeds the threshold, so a new node would not help. Find "
+               "it with CLUSTER SLOT-STATS and split its keys, or use larger machines";
+    if (status.has_one_coordinator) {
+        const std::string why = why_not_to_shard(status, rules);
+        return why.empty() ? ""
+                           : "load is high, but a new node would be a spare without keys, and the ring must "
+                             "not be sharded: " +
+                                 why;
+    }
+    if (is_hot_spot(status, measure, threshold))
         return fmt::format(
             "load is high on {}, but other nodes have room, so a new one would not help. Look for hot or "
             "large keys and hash tags, and spread the clients over the nodes",
@@ -82,17 +132,17 @@ std::string why_no_node_helps(const ScalingStatus& status, const Spread& spread,
     return "";
 }
 
-/// Returns `start_machine` if a node is above a threshold and a further node would help, `wait` if it
-/// wouldn't, and nothing if all nodes are below the thresholds.
+/// Returns `shard` or `start_machine` if a node is above a threshold and a further node would help, `wait` if
+/// it wouldn't, and nothing if all nodes are below the thresholds.
 std::optional<Advice> advice_on_overload(const ScalingStatus& status, const ScalingRules& rules) {
     std::optional<Advice> advice;
     for (const Measure& measure : kMeasures) {
         const double threshold = rules.*measure.threshold;
         const Spread spread(status, measure);
         if (threshold == 0 || spread.max <= threshold) continue;
-        advice = wait(why_no_node_helps(status, spread, threshold));
+        advice = wait(why_no_node_helps(status, rules, measure));
         if (advice->why.empty())
-            return Advice{Act::start_machine, "",
+            return Advice{has_spares(status) ? Act::shard : Act::start_machine, "",
                           fmt::format("{} has {:.0f} {}", spread.fullest, spread.max * measure.shown_times,
                                       measure.unit)};
     }
@@ -100,7 +150,7 @@ std::optional<Advice> advice_on_overload(const ScalingStatus& status, const Scal
 }
 
 bool asks_for_node(const std::optional<Advice>& advice) {
-    return advice && advice->act == Act::start_machine;
+    return advice && advice->act != Act::wait;
 }
 
 bool can_lose_a_node(const ScalingStatus& status, const ScalingRules& rules) {
@@ -108,11 +158,13 @@ bool can_lose_a_node(const ScalingStatus& status, const ScalingRules& rules) {
     if (members <= std::max({rules.min_nodes, status.replicas, 1U})) return false;
     const double rise = members / (members - 1.0);
     const double rise_of_fullest = status.has_one_coordinator ? 1 : rise;  // a spare has nothing to hand over
+    const bool returns_to_one_coordinator = status.has_grown && members - 1 == status.replicas;
     return std::ranges::all_of(kMeasures, [&](const Measure& measure) {
         const double threshold = rules.*measure.threshold;
         const Spread spread(status, measure);
-        return threshold == 0 ||
-               (spread.mean * rise <= threshold * rules.calm && spread.max * rise_of_fullest <= threshold);
+        const double fullest = returns_to_one_coordinator && measure.is_load() ? spread.mean * members
+                                                                               : spread.max * rise_of_fullest;
+        return threshold == 0 || (spread.mean * rise <= threshold * rules.calm && fullest <= threshold);
     });
 }
 
@@ -134,6 +186,12 @@ bool comes_before(const std::string& a, const std::string& b) {
 }
 
 }  // namespace
+
+/// On a sharded ring, a hot or large slot shows as a difference between the nodes.
+bool needs_slot_shares(const ScalingStatus& status, const ScalingRules& rules) {
+    return (status.has_one_coordinator || members_of(status) <= status.replicas) &&
+           why_not_well(status).empty() && asks_for_node(advice_on_overload(status, rules));
+}
 
 std::string ScalingNote::text() const {
     return fmt::format("{} {} {} {}", grows ? "grow" : "shrink", node.empty() ? "-" : node, members,
@@ -161,6 +219,8 @@ Advice Autoscaler::look(const std::optional<ScalingStatus>& status, bool command
         forget_history();
         return go_on(*status, *status->note, command_runs, now_ms);
     }
+    // A small ring may be sharded between two looks, and the earlier load says nothing about it.
+    if (std::exchange(had_spares_, has_spares(*status)) && !had_spares_) forget_history();
     if (std::string why = why_not_well(*status); !why.empty()) {
         forget_history();
         return wait(std::move(why));
@@ -172,9 +232,7 @@ Advice Autoscaler::look(const std::optional<ScalingStatus>& status, bool command
 Advice Autoscaler::go_on(const ScalingStatus& status, const ScalingNote& note, bool command_runs,
                          int64_t now_ms) {
     if (!note.grows) return go_on_shrinking(status, note, command_runs, now_ms);
-    const std::string trouble = why_not_well(status);
-    if (members_of(status) > note.members)
-        return trouble.empty() ? Advice{Act::finish, "", "the new node has its data"} : wait(trouble);
+    if (members_of(status) > note.members) return finish_growing(status, now_ms);
     if (command_runs) return wait("a machine is being started");
     // Unless the command has failed, the machine gets some time to join.
     const bool failed = now_ms < not_before_ms_;
@@ -183,6 +241,15 @@ Advice Autoscaler::go_on(const ScalingStatus& status, const ScalingNote& note, b
     if (!failed) not_before_ms_ = now_ms + rules_.retry_after_ms;
     return {Act::finish, "",
             failed ? "the start command failed" : "the machine that was started hasn't joined"};
+}
+
+Advice Autoscaler::finish_growing(const ScalingStatus& status, int64_t now_ms) const {
+    if (std::string why = why_not_well(status); !why.empty()) return wait(std::move(why));
+    if (!has_spares(status)) return {Act::finish, "", "the new node has its data"};
+    const std::string why =
+        now_ms < not_before_ms_ ? "the last attempt failed" : why_not_to_shard(status, rules_);
+    if (!why.empty()) return {Act::finish, "", "the new node stays a spare for now: " + why};
+    return {Act::shard, "", "the new node has joined as a spare"};
 }
 
 Advice Autoscaler::go_on_shrinking(const ScalingStatus& status, const ScalingNote& note, bool command_runs,
@@ -253,7 +320,7 @@ Advice Autoscaler::begin(const ScalingStatus& status, int64_t now_ms) {
     if (!is_calm) calm_since_ms_ = -1;
     if (asks_for_node(overload)) {
         if (busy_since_ms_ < 0) busy_since_ms_ = now_ms;
-        if (members >= rules_.max_nodes)
+        if (overload->act == Act::start_machine && members >= rules_.max_nodes)
             return wait("load is high, but no more nodes are allowed (max-nodes)");
         if (now_ms - busy_since_ms_ < rules_.grow_after_ms)
             return wait("load is high: a node will be added if it stays high");

@@ -4,6 +4,9 @@
 //
 //   grow    record -> start a machine -> it joins and gets data -> erase the record
 //   shrink  record -> drain a node -> await a backup -> stop its machine -> forget it -> erase the record
+//
+// A ring with one coordinator takes a new node as a spare, which gets data only once the ring is sharded.
+// Sharding is one command that is safe to repeat, so it needs no record of its own.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +24,8 @@ struct ScalingRules {
     /// The cluster shrinks if, with one node fewer, its mean would stay below this fraction of all thresholds
     /// and its fullest node below the thresholds themselves. A value below 1 prevents oscillation.
     double calm = 0.6;
+    /// Whether a ring with one coordinator may be sharded. With `automatic`, the nodes' directives decide.
+    enum class Shard : uint8_t { automatic, yes, no } shard = Shard::automatic;
     unsigned min_nodes = 3, max_nodes = 3;
     int64_t grow_after_ms = 120'000;  // the condition must hold for this long
     int64_t shrink_after_ms = 1'800'000;
@@ -38,6 +43,10 @@ struct ScalingNode {
     bool stays = false;  // the node is never drained
     uint64_t hints = 0;  // keys that it keeps for others
     double load = 0, memory = 0, disk = 0;
+    bool is_spare = false;
+    bool wants_one_coordinator = false;  // by its directives
+    bool has_redis_replica = false;
+    bool allows_transactions = true;  // it knows that all members run a release that has them
     bool retains_log = false, backup_runs = false;
     int64_t last_backup_ms = 0;  // when the last complete backup of this node ended
 };
@@ -57,14 +66,21 @@ struct ScalingStatus {
     std::vector<ScalingNode> nodes;
     unsigned replicas = 3;
     bool has_one_coordinator = false;
+    bool has_grown = false;  // the ring had one coordinator, and may return to one when it shrinks
+    /// The largest shares that one slot has of the keys and of the commands' time. They are 0 if unknown.
+    double slot_share_of_keys = 0, slot_share_of_load = 0;
     bool moving = false;  // a ring change is in progress
     std::optional<ScalingNote> note;
 };
+
+/// Returns true if the advice depends on the slots' shares, which are costly to measure.
+bool needs_slot_shares(const ScalingStatus& status, const ScalingRules& rules);
 
 struct Advice {
     enum class Act : uint8_t {
         wait,
         start_machine,  // record the step first
+        shard,          // give the spares their share of the keys
         drain,          // drain `node`; record the step first
         end_machine,    // `node` has left
         forget,         // all other nodes forget `node`
@@ -81,11 +97,13 @@ class Autoscaler {
     /// Call this every few seconds. `status` is empty if it is unknown or another autoscaler is in charge.
     /// `command_runs` says that the last start or stop command hasn't ended.
     Advice look(const std::optional<ScalingStatus>& status, bool command_runs, int64_t now_ms);
-    /// The user's command ended with an error, or was ended since it took too long.
+    /// The user's command ended with an error, or was ended since it took too long, or the ring refused to
+    /// shard.
     void command_failed(int64_t now_ms) { not_before_ms_ = now_ms + rules_.retry_after_ms; }
 
   private:
     Advice go_on(const ScalingStatus& status, const ScalingNote& note, bool command_runs, int64_t now_ms);
+    Advice finish_growing(const ScalingStatus& status, int64_t now_ms) const;
     Advice go_on_shrinking(const ScalingStatus& status, const ScalingNote& note, bool command_runs,
                            int64_t now_ms);
     Advice begin(const ScalingStatus& status, int64_t now_ms);
@@ -96,6 +114,7 @@ class Autoscaler {
     ScalingRules rules_;
     int64_t busy_since_ms_ = -1, calm_since_ms_ = -1;
     int64_t not_before_ms_ = 0;
+    bool had_spares_ = false;
     struct BackupWait {
         int64_t drained_ms = -1;  // identifies the step
         int64_t last_backup_ms = 0;

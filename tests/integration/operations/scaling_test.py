@@ -8,41 +8,16 @@ usage: scaling_test.py SERVER TORC [--seconds N] [--verbose]
 """
 import argparse
 import os
-import pathlib
 import random
-import signal
 import subprocess
 import threading
 import time
 
+from harness.autoscaler import Autoscaler, configure, machines_in
 from harness.client import Client, Gone
 from harness.cluster import PATIENT, SUSPICION, Cluster
-from harness.node import Workplace, die_with_parent
+from harness.node import Workplace
 from harness.wait import wait_for
-
-MACHINES = """#!/usr/bin/python3
-# A machine is a process. What the cluster says comes as environment variables.
-import os, signal, subprocess, sys
-
-root, server, *options = sys.argv[1:]
-with open(os.path.join(root, "calls"), "a") as calls:
-    print(os.environ["TORC_ACTION"], os.environ["TORC_NODE_ID"], file=calls)
-if os.environ["TORC_ACTION"] == "start":
-    sys.path.insert(0, {tests!r})
-    from harness.node import Node
-    from harness.ports import held
-    node = Node(server, root, f"machine{{os.getpid()}}", [*options, "--cluster-seeds", os.environ["TORC_SEEDS"]])
-    with open(node.log, "ab") as log:
-        process = subprocess.Popen([server, "--bind", node.host, "--port", str(node.port), "--dir", node.directory,
-                                    *node.options], stdout=log, stderr=log, start_new_session=True,
-                                   pass_fds=[one.fileno() for one in held])
-    with open(os.path.join(root, f"{{node.port}}.pid"), "w") as file:
-        print(process.pid, file=file)
-else:
-    port = os.environ["TORC_NODE_ADDRESS"].rsplit(":", 1)[1]
-    with open(os.path.join(root, f"{{port}}.pid")) as file:
-        os.kill(int(file.read()), signal.SIGTERM)
-"""
 
 
 class Load:
@@ -92,26 +67,6 @@ class Load:
             thread.join()
 
 
-class Autoscaler:
-    def __init__(self, torc, root, name):
-        self.words = [torc, "autoscale", os.path.join(root, "autoscale.conf")]
-        self.path = os.path.join(root, name + ".log")
-        self.start()
-
-    def start(self):
-        with open(self.path, "ab") as log:
-            self.process = subprocess.Popen(self.words, stdout=log, stderr=log, preexec_fn=die_with_parent)
-
-    def restart(self):
-        self.process.kill()
-        self.process.wait()
-        self.start()
-
-    def said(self):
-        with open(self.path, encoding="utf-8") as log:
-            return log.read()
-
-
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("server")
@@ -119,21 +74,8 @@ def main():
     parser.add_argument("--seconds", type=int, default=3)
     parser.add_argument("--verbose", action="store_true")
     words = parser.parse_args()
-    with Workplace("scaling") as root:
-        try:
-            run(words, root)
-        finally:
-            for name in os.listdir(root):
-                if name.endswith(".pid"):
-                    with open(os.path.join(root, name), encoding="ascii") as file:
-                        end_quietly(int(file.read()))
-
-
-def end_quietly(process):
-    try:
-        os.kill(process, signal.SIGKILL)
-    except ProcessLookupError:
-        pass
+    with Workplace("scaling") as root, machines_in(root):
+        run(words, root)
 
 
 def starved(root, ended):
@@ -150,22 +92,7 @@ def starved(root, ended):
 def run(words, root):
     cluster = Cluster(words.server, root, PATIENT).form(3)
     first = cluster.nodes[0]
-    script = os.path.join(root, "machines")
-    with open(script, "w", encoding="utf-8") as file:
-        file.write(MACHINES.format(tests=str(pathlib.Path(__file__).resolve().parents[3] / "tests")))
-    os.chmod(script, 0o755)
-    options = " ".join([os.path.abspath(words.server), *cluster.options])
-    with open(os.path.join(root, "autoscale.conf"), "w", encoding="utf-8") as file:
-        file.write(f"""nodes {' '.join(f'127.0.0.1:{node.port}' for node in cluster.nodes)}
-start-command {script} {root} {options}
-stop-command {script} {root} {options}
-grow-load 150
-max-nodes 5
-grow-after 2
-shrink-after 6
-retry-after 5
-interval 1
-""")
+    configure(cluster, ["grow-load 150", "max-nodes 5"])
 
     def members(role=b"member"):
         return [member for member in first.members() if member["ring"] == role]
@@ -241,23 +168,8 @@ interval 1
                              text=True)
     assert "the node can be stopped" in drained.stdout, drained.stdout
     wait_for("the first node has heard of it", lambda: len(members()) == 3)
-    check_no_spare_is_added(words, root, first)
     cluster.check_alive()
     cluster.stop()
-
-
-def check_no_spare_is_added(words, root, node):
-    calls = pathlib.Path(root, "calls").read_bytes()
-    node.call("BRPOP", "a", "b", "0.01")  # switches to one coordinator
-    node.call("DEL", "torc:autoscale")
-    load = Load(lambda: [node.port])
-    scaler = Autoscaler(words.torc, root, "three")
-    wait_for("the autoscaler says why it adds no node", lambda: "would be a spare" in scaler.said())
-    time.sleep(3)  # longer than grow-after
-    scaler.process.terminate()
-    scaler.process.wait()
-    load.end()
-    assert pathlib.Path(root, "calls").read_bytes() == calls
 
 
 if __name__ == "__main__":

@@ -32,18 +32,23 @@ class Story {
         ScalingNode node;
         node.id = fmt::format("id{}", ++named_);
         node.address = fmt::format("torc-{}", named_);
+        node.is_spare = status.has_one_coordinator;
         status.nodes.push_back(node);
     }
     unsigned members() const {
         return static_cast<unsigned>(std::ranges::count(status.nodes, Role::member, &ScalingNode::role));
     }
-    /// What was done in this time, a letter each: S start, D drain, E end, F forget, N the note goes.
+    unsigned spares() const {
+        return static_cast<unsigned>(std::ranges::count_if(status.nodes, &ScalingNode::is_spare));
+    }
+    /// What was done in this time, a letter each: S start, H shard, D drain, E end, F forget, N the note
+    /// goes.
     std::string pass(int64_t seconds) {
         std::string done;
         for (const int64_t end = now_ms + seconds * kSecond; now_ms < end; now_ms += kRound) {
             for (ScalingNode& node : status.nodes) {
                 node.load = total_load / members();
-                node.memory = total_memory / members();
+                node.memory = node.is_spare ? 0 : total_memory / (members() - spares());
             }
             status.nodes.front().load += extra_load;
             last = scaler_.look(known ? std::optional(status) : std::nullopt, command_runs, now_ms);
@@ -74,6 +79,12 @@ class Story {
                 if (command_fails) scaler_.command_failed(now_ms);
                 if (machines_appear && !command_fails) add();
                 return "S";
+            case Act::shard:
+                if (command_fails) return scaler_.command_failed(now_ms), "h";
+                status.has_one_coordinator = false;
+                status.has_grown = true;
+                for (ScalingNode& one : status.nodes) one.is_spare = false;
+                return "H";
             case Act::drain:
                 status.note = ScalingNote{false, last.node, members(), now_ms};
                 node(last.node).role = Role::outside;
@@ -137,14 +148,95 @@ TEST(Autoscaler, NoNodeIsAddedForAHotSpot) {
     EXPECT_EQ(story.pass(3600), "SN") << "a node does help with memory";
 }
 
-TEST(Autoscaler, NoSpareIsAdded) {
-    Story story(3);
+TEST(Autoscaler, NoNodeIsAddedForAHotSpotThatRaisesTheMean) {
+    Story story(4);
+    story.extra_load = 90'000;
+    EXPECT_EQ(story.pass(3600), "");
+}
+
+TEST(Autoscaler, NoNodeIsAddedThatWouldOnlyHoldAnotherCopy) {
+    Story story(2);
+    story.total_memory = 1.8;
+    EXPECT_EQ(story.pass(3600), "");
+    EXPECT_TRUE(story.last.why.contains("replication factor")) << story.last.why;
+}
+
+Story full_ring_with_one_coordinator(ScalingRules::Shard shard = ScalingRules::Shard::automatic) {
+    ScalingRules rules = some_rules();
+    rules.shard = shard;
+    Story story(3, rules);
     story.status.has_one_coordinator = true;
     story.total_memory = 2.7;
+    return story;
+}
+
+TEST(Autoscaler, ARingWithOneCoordinatorIsShardedOverItsNewNode) {
+    Story story = full_ring_with_one_coordinator();
+    EXPECT_EQ(story.pass(125), "S");
+    story.restart();
+    EXPECT_EQ(story.pass(3600), "HN");
+}
+
+TEST(Autoscaler, SparesAreUsedFirstEvenAtMaxNodes) {
+    Story story = full_ring_with_one_coordinator();
+    story.add();
+    story.add();
+    EXPECT_EQ(story.pass(3600), "H");
+}
+
+TEST(Autoscaler, AShardedRingGetsTimeBeforeItGrowsAgain) {
+    Story story = full_ring_with_one_coordinator();
+    story.add();
+    story.total_load = 90'000;
+    EXPECT_EQ(story.pass(240), "H");
+    story.node("id4").is_spare = true;
+    EXPECT_EQ(story.pass(3600), "") << "a spare still awaits its data";
+}
+
+TEST(Autoscaler, ARingThatMustKeepOneCoordinatorGetsNoNode) {
+    using enum ScalingRules::Shard;
+    EXPECT_EQ(full_ring_with_one_coordinator(no).pass(3600), "");
+    for (const auto shard : {automatic, yes}) {
+        Story followed = full_ring_with_one_coordinator(shard), old = followed, configured = followed;
+        followed.node("id2").has_redis_replica = true;
+        EXPECT_EQ(followed.pass(3600), "");
+        EXPECT_TRUE(followed.last.why.contains("torc-2 has a Redis replica")) << followed.last.why;
+        old.node("id2").allows_transactions = false;
+        EXPECT_EQ(old.pass(3600), "");
+        configured.node("id2").wants_one_coordinator = true;
+        EXPECT_EQ(configured.pass(3600), shard == yes ? "SHN" : "");
+    }
+}
+
+TEST(Autoscaler, ShardingIsPostponedWithoutASecondMachine) {
+    Story followed = full_ring_with_one_coordinator();
+    EXPECT_EQ(followed.pass(125), "S");
+    Story refused = followed;
+    followed.node("id1").has_redis_replica = true;
+    EXPECT_EQ(followed.pass(3600), "N");
+    refused.command_fails = true;
+    EXPECT_EQ(refused.pass(290), "hN");
+    refused.command_fails = false;
+    EXPECT_EQ(refused.pass(3600), "H");
+}
+
+TEST(Autoscaler, NoRingIsShardedForOneSlot) {
+    Story story = full_ring_with_one_coordinator();
+    story.extra_load = 15'000;
+    story.status.slot_share_of_keys = story.status.slot_share_of_load = 0.95;
     EXPECT_EQ(story.pass(3600), "");
-    EXPECT_TRUE(story.last.why.contains("TORC.RING COORDINATORS AUTO")) << story.last.why;
-    story.status.has_one_coordinator = false;
-    EXPECT_EQ(story.pass(3600), "SN");
+    EXPECT_TRUE(story.last.why.contains("one slot alone")) << story.last.why;
+    story.status.slot_share_of_load = 0.1;
+    EXPECT_EQ(story.pass(3600), "SHN");
+}
+
+TEST(Autoscaler, AGrownRingKeepsItsFourthNodeUntilOneCoordinatorSuffices) {
+    Story story(4);
+    story.status.has_grown = true;
+    story.total_load = 15'000;
+    EXPECT_EQ(story.pass(3600), "");
+    story.total_load = 9'000;
+    EXPECT_EQ(story.pass(3600), "DEFN");
 }
 
 TEST(Autoscaler, AnIdleSpareLeavesABusyCoordinator) {
