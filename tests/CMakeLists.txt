@@ -18,7 +18,7 @@ if(NOT TORC_TEST_BUILD STREQUAL "release")
   set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
       RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
       TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5
-      VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.*)
+      VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.* Linearizable/KeyMoves.* ScaleOut.*)
 endif()
 if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
@@ -43,6 +43,7 @@ set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAl
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
     SentinelOnARing.* */CrossShard.ALevel* */CrossShard.AFrozen* */CrossShard.*ACoordinatorDies* GrownRing.*
+    */KeyMoves.AList* */KeyMoves.Walks* */KeyMoves.TheRing* */KeyMoves.KeysReturn* */KeyMoves.Values*
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     OtherModes/LargeFrames.* Common/LongTransfers.*

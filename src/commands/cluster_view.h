@@ -146,8 +146,14 @@ struct ClusterFigures {
     uint64_t hedges = 0, hedges_won = 0, leased_reads = 0;
     uint64_t noreplicas = 0, indoubt = 0;             // replies
     bool members_have_transactions = false;           // all are known to run a release that has them
-    /// The counters of cross-shard transactions, with their names in INFO.
-    std::vector<std::pair<std::string_view, uint64_t>> transactions;
+    struct {
+        uint64_t running = 0, completed = 0, failed = 0, retries = 0, lock_waits = 0, recoveries = 0;
+        int64_t lock_tables = 0;
+    } transactions;
+    struct {
+        uint64_t rules = 0, generation = 0, moved_keys = 0;
+        bool is_changing = false;
+    } colocation;
     uint64_t writes_finished = 0;                     // forwarded writes answered from their receipts
     std::map<std::string_view, uint64_t> paused_clients = {};  // at this moment, by reason
     uint64_t patches_sent = 0, patches_unlike = 0;    // large cells as what changed; asked for whole

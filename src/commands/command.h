@@ -316,6 +316,12 @@ constexpr bool spans_keyspace(const CommandSpec& spec) {
     return (spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0 || spec.spread == Spread::to_nodes;
 }
 
+/// True for a node's own commands, such as merges and expiry. A transaction's steps are internal too, but
+/// they are routed and replicated like the commands of clients.
+constexpr bool is_housekeeping(const CommandSpec& spec) {
+    return (spec.flags & (kInternal | kTransactionStep)) == kInternal;
+}
+
 /// True for DEBUG, which locks all shards but is about the node that runs it.
 constexpr bool debugs_node(const CommandSpec& spec) {
     return (spec.flags & (kProtected | kLocksAll)) == (kProtected | kLocksAll);

@@ -36,6 +36,7 @@ struct Siblings {
 inline constexpr std::string_view kEmptyContext = "-";  // the token of nothing seen
 
 class LargeValues;
+struct Colocation;
 
 class Keyspace {
   public:
@@ -128,6 +129,8 @@ class Keyspace {
     // ---- whole databases
     virtual unsigned db() const = 0;  // logical index of this face
     virtual unsigned databases() const = 0;
+    /// The slots in which walks find the keys. Null on a single server.
+    virtual const Colocation* colocation() const { return nullptr; }
     /// The same node, another database; its locks are those of this call (a key's shard is the same in each).
     virtual Keyspace& in_db(unsigned db) = 0;  // db < databases()
     virtual uint64_t size() const = 0;

@@ -227,7 +227,7 @@ void ControlPlane::on_tick() {
     take_over_.on_tick(state_.now_ms());
     step_down_.on_tick(state_.now_ms());
     // A command that was forwarded here as a switch of levels began waits for the end of that switch.
-    const bool is_switching = cluster_.topology()->ring->state().is_switching();
+    const bool is_switching = cluster_.topology()->ring->state().pauses_commands();
     busy_watch_.on_tick(state_.cluster_now(), step_down_.is_relaying() || is_switching);
     refresh_facts();
     const int64_t ms = state_.now_ms();

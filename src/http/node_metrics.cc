@@ -29,12 +29,6 @@ struct ClusterSource {
     const ClusterFigures figures;
 };
 
-double transaction_figure(const ClusterSource& from, std::string_view wanted) {
-    for (const auto& [name, value] : from.figures.transactions)
-        if (name == wanted) return static_cast<double>(value);
-    return 0;
-}
-
 template <class Source>
 struct MetricRow {
     std::string_view name;
@@ -190,17 +184,23 @@ constexpr MetricRow<ClusterSource> kClusterRows[] = {
     {"torc_forwards_received_total", Kind::counter, "Commands run for other nodes.",
      [](const ClusterSource& from) { return as_double(from.figures.forwards_received); }},
     {"torc_transactions_running", Kind::gauge, "Commands on several slots that run or block on this node now.",
-     [](const ClusterSource& from) { return transaction_figure(from, "transactions_running"); }},
+     [](const ClusterSource& from) { return as_double(from.figures.transactions.running); }},
     {"torc_transactions_completed_total", Kind::counter, "Commands on several slots that this node has run as transactions.",
-     [](const ClusterSource& from) { return transaction_figure(from, "transactions_completed"); }},
+     [](const ClusterSource& from) { return as_double(from.figures.transactions.completed); }},
     {"torc_transactions_failed_total", Kind::counter, "Commands on several slots that were refused, or are in doubt.",
-     [](const ClusterSource& from) { return transaction_figure(from, "transactions_failed"); }},
+     [](const ClusterSource& from) { return as_double(from.figures.transactions.failed); }},
     {"torc_transaction_retries_total", Kind::counter, "Attempts of transactions that a conflict or a failure has ended.",
-     [](const ClusterSource& from) { return transaction_figure(from, "transaction_retries"); }},
+     [](const ClusterSource& from) { return as_double(from.figures.transactions.retries); }},
     {"torc_transaction_lock_waits_total", Kind::counter, "Commands and steps that have waited for a transaction's lock.",
-     [](const ClusterSource& from) { return transaction_figure(from, "transaction_lock_waits"); }},
+     [](const ClusterSource& from) { return as_double(from.figures.transactions.lock_waits); }},
     {"torc_transaction_recoveries_total", Kind::counter, "Abandoned transactions that this node has aborted or completed.",
-     [](const ClusterSource& from) { return transaction_figure(from, "transaction_recoveries"); }},
+     [](const ClusterSource& from) { return as_double(from.figures.transactions.recoveries); }},
+    {"torc_colocation_rules", Kind::gauge, "Rules of the ring that store keys in one slot.",
+     [](const ClusterSource& from) { return as_double(from.figures.colocation.rules); }},
+    {"torc_colocation_moving", Kind::gauge, "1 while keys are moving to the slots of new rules.",
+     [](const ClusterSource& from) { return as_double(from.figures.colocation.is_changing); }},
+    {"torc_colocation_moved_keys_total", Kind::counter, "Keys that this node has moved to another slot.",
+     [](const ClusterSource& from) { return as_double(from.figures.colocation.moved_keys); }},
     {"torc_patches_sent_total", Kind::counter, "Changes of large values that were sent to a replica as a patch.",
      [](const ClusterSource& from) { return as_double(from.figures.patches_sent); }},
     {"torc_patches_unlike_total", Kind::counter, "Patches with a base mismatch, after which the whole value was sent.",

@@ -6,6 +6,7 @@
 #include <map>
 #include <span>
 #include <unordered_set>
+#include <utility>
 
 #include "base/time.h"
 #include "client/cluster_connection.h"
@@ -17,6 +18,7 @@ namespace torc {
 namespace {
 
 constexpr size_t kDumpedAtOnce = 200;
+constexpr std::string_view kLastSwapField = "last_swapdb_epoch:", kRulesField = "colocation_generation:";
 
 /// Drops the keys that a scan repeats, since Redis refuses a file that has a key twice. A cluster's SCAN
 /// repeats keys only while its cursor stays in their slot, so this holds the names of one slot and one page.
@@ -24,14 +26,15 @@ class RepeatedKeyFilter {
   public:
     /// `next` is the slot of the cursor that came with the names.
     void filter(std::vector<ReplyTree>& names, SlotId next) {
-        std::erase_if(names, [this](const ReplyTree& name) {
-            return !seen_[key_slot(name.text)].insert(name.text).second;
-        });
-        seen_.erase(seen_.begin(), seen_.lower_bound(next));
+        std::erase_if(names, [this](const ReplyTree& name) { return !seen_.insert(name.text).second; });
+        if (std::exchange(slot_, next) == next) return;
+        seen_.clear();
+        for (const ReplyTree& name : names) seen_.insert(name.text);
     }
 
   private:
-    std::map<SlotId, std::unordered_set<std::string>> seen_;
+    SlotId slot_ = 0;
+    std::unordered_set<std::string> seen_;
 };
 
 class ClusterExport {
@@ -53,7 +56,8 @@ class ClusterExport {
     }
     Result<Listers> find_listers();
     Result<bool> has_database(unsigned db);
-    Result<std::string> last_swap();
+    Result<std::string> line_of_info(std::string_view field);
+    Result<void> check_unchanged(std::string_view field, std::string_view before, std::string_view event);
     Result<void> add_database(const Listers& listers);
     Result<void> add_listed_by(const std::string& node, size_t listers);
     Result<void> add_keys(const std::string& node, std::span<const ReplyTree> names);
@@ -129,7 +133,10 @@ Result<void> ClusterExport::add_listed_by(const std::string& node, size_t lister
         if (!step) return fail(step.error());
         if (step->items.size() != 2)
             return fail(ErrorKind::refused, node + " sent an unexpected reply to SCAN");
-        const SlotId slot = ScanCursor::decode(static_cast<uint64_t>(step->items[0].number())).slot;
+        const auto next = static_cast<uint64_t>(step->items[0].number());
+        if (next != 0 && next % ScanCursor::kPlaces == 0)  // a further lap would repeat keys
+            return fail(ErrorKind::refused, "keys are being co-located: try again when they have moved");
+        const SlotId slot = ScanCursor::decode(next).slot;
         std::erase_if(step->items[1].items, [this](const ReplyTree& name) {
             return !cluster_.shards[shard_of(key_slot(name.text))];
         });
@@ -161,12 +168,20 @@ Result<bool> ClusterExport::has_database(unsigned db) {
     return false;
 }
 
-/// A text that changes with each SWAPDB.
-Result<std::string> ClusterExport::last_swap() {
+/// Empty if INFO cluster has no such field.
+Result<std::string> ClusterExport::line_of_info(std::string_view field) {
     const auto info = ask(cluster_.first_node, {"INFO", "cluster"});
     if (!info) return fail(info.error());
-    const size_t at = std::min(info->text.find("last_swapdb_epoch:"), info->text.size());
+    const size_t at = std::min(info->text.find(field), info->text.size());
     return info->text.substr(at, info->text.find('\r', at) - at);
+}
+
+Result<void> ClusterExport::check_unchanged(std::string_view field, std::string_view before,
+                                            std::string_view event) {
+    const auto after = line_of_info(field);
+    if (!after) return fail(after.error());
+    if (*after == before) return {};
+    return fail(ErrorKind::refused, fmt::format("{} during the export: try again", event));
 }
 
 Result<void> ClusterExport::add_database(const Listers& listers) {
@@ -193,8 +208,8 @@ Result<void> ClusterExport::run() {
     for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);
     const auto before = find_listers();
     if (!before) return fail(before.error());
-    const auto swap_before = last_swap();
-    if (!swap_before) return fail(swap_before.error());
+    const auto swap = line_of_info(kLastSwapField), rules = line_of_info(kRulesField);
+    if (!swap || !rules) return fail((swap ? rules : swap).error());
     for (;; ++db_) {
         if (auto added = add_database(*before); !added) return added;
         const auto more = has_database(db_ + 1);
@@ -204,10 +219,8 @@ Result<void> ClusterExport::run() {
     const auto after = find_listers();
     if (!after) return fail(after.error());
     if (*after != *before) return fail(ErrorKind::refused, "slots moved during the export: try again");
-    const auto swap_after = last_swap();
-    if (!swap_after) return fail(swap_after.error());
-    if (*swap_after != *swap_before)
-        return fail(ErrorKind::refused, "SWAPDB ran during the export: try again");
+    if (auto same = check_unchanged(kLastSwapField, *swap, "SWAPDB ran"); !same) return same;
+    if (auto same = check_unchanged(kRulesField, *rules, "keys were co-located"); !same) return same;
     return out_.end();
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/wire/cell_name.h"
+#include "cluster/wire/colocation.h"
 #include "cluster/wire/database_numbers.h"
 #include "cluster/wire/shard_set.h"
 #include "commands/keyspace.h"
@@ -144,6 +145,14 @@ struct RunningCommand {
     bool saw_expiry = false;
     ShardId expiry_shard = 0;
     DatabaseNumbers databases;  // of this turn's ring; the identity on a single server
+    Colocation colocation;      // likewise; a single server has no rules
+
+    // ---- These take a database and a key as clients name them.
+    CellName name_of(DbId db, std::string_view key) const {
+        return colocation.rules.name_of(databases.stored(db), key);
+    }
+    SlotId slot_of(std::string_view key) const { return colocation.rules.slot_of(key); }
+    ShardId shard_of_key(std::string_view key) const { return shard_of(slot_of(key)); }
 };
 
 class StoreKeyspace : public Keyspace, public LargeValues {

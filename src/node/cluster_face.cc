@@ -76,13 +76,16 @@ ClusterFigures ClusterFace::figures() const {
     figures.writes_finished = read(counters.writes_finished);
     figures.members_have_transactions = node_.cluster->members_have_transactions.load();
     const TransactionCounters& transactions = node_.cluster->transactions->counters;
-    figures.transactions = {{"transactions_running", read(transactions.running)},
-                            {"transactions_completed", read(transactions.committed)},
-                            {"transactions_failed", read(transactions.failed)},
-                            {"transaction_retries", read(transactions.retries)},
-                            {"transaction_lock_waits", read(transactions.lock_waits)},
-                            {"transaction_recoveries", read(transactions.recovered)},
-                            {"transaction_lock_tables", node_.cluster->lock_tables.load()}};
+    figures.transactions = {.running = read(transactions.running),
+                            .completed = read(transactions.committed),
+                            .failed = read(transactions.failed),
+                            .retries = read(transactions.retries),
+                            .lock_waits = read(transactions.lock_waits),
+                            .recoveries = read(transactions.recovered),
+                            .lock_tables = node_.cluster->lock_tables.load()};
+    const Colocation colocation = node_.cluster->topology()->ring->state().colocation;
+    figures.colocation = {colocation.rules.all().size(), colocation.generation, read(transactions.moved_keys),
+                          colocation.is_changing()};
     figures.hints_delivered = read(counters.hints_delivered);
     figures.hints_dropped = read(counters.hints_refused);
     figures.hints_kept = read(counters.hints_kept);

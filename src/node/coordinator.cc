@@ -48,6 +48,7 @@ Coordinator::Coordinator(WorkerCore& worker)
     worker.run.pages.is_on_cluster = true;
     worker.run.topology = &topology();
     worker.run.databases = adopted_ring_->state().databases;
+    worker.run.colocation = adopted_ring_->state().colocation;
 }
 
 Coordinator::~Coordinator() = default;

@@ -12,6 +12,7 @@
 #include "base/io/log.h"
 #include "base/random/rng.h"
 #include "cluster/paxos/node_identity.h"
+#include "cluster/paxos/numbering_file.h"
 #include "commands/cluster/quorum_reach.h"
 #include "control/cluster_settings.h"
 #include "control/cluster_snapshot.h"
@@ -22,6 +23,7 @@
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cells/misplaced_cells.h"
 #include "keyspace/entries/damaged_copy.h"
 #include "node/coordinator.h"
 #include "node/leaderless/cleanup/former_self.h"
@@ -552,6 +554,20 @@ Result<void> Node::apply_key_policies() {
     return {};
 }
 
+/// A BGSAVE folder has the cells of co-located keys, but not the ring with their rules.
+static Result<void> undo_colocation_of_backup(NodeCore& node, bool is_first_start) {
+    Disk& disk = node.environment.disk;
+    const std::string directory = node.config.text("dir");
+    if (node.cluster->topology()->ring->state().colocation.has_had_rules() ||
+        !may_have_colocated_names(disk, directory).value_or(false))
+        return {};
+    CellStore cells(*node.store, *node.cluster);
+    const int64_t now_ms = node.environment.clock.wall_ms();
+    if (is_first_start)
+        if (auto dropped = drop_lock_tables(cells, now_ms); !dropped) return dropped;
+    return undo_colocation(cells, now_ms);
+}
+
 Result<void> Node::load_cluster(bool has_gaps) {
     const auto cells = load_cells(*core_->store, *core_->cluster, core_->environment.clock.wall_ms());
     if (!cells) {
@@ -559,6 +575,8 @@ Result<void> Node::load_cluster(bool has_gaps) {
             remove_node_identity(core_->environment.disk, core_->config.text("dir"));
         return fail(cells.error());
     }
+    if (auto renamed = undo_colocation_of_backup(*core_, parts_->cluster_data_is_new); !renamed)
+        return renamed;
     // First, because the round file removes the mark of lost records.
     if (auto opened = load_groups(*core_, has_gaps); !opened) return opened;
     if (auto opened = parts_->round_file->open(has_gaps); !opened) return opened;

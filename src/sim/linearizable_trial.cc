@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "control/control_plane.h"
 #include "node/local/core/node_core.h"
 #include "sim/availability_check.h"
 #include "sim/cluster_probes.h"
@@ -51,6 +52,7 @@ struct Setup {
         replicas = 3;
         datacenters = 1;
         is_sharded = regroups = false;
+        colocates = options.seed % 2 == 1;
     }
 
     SimCluster::Options cluster_options(const TrialOptions& options, CheckedLevel level) const {
@@ -78,9 +80,10 @@ struct Setup {
     std::string describe() const {
         return fmt::format(
             "{} machines, {} replicas, {}, appendfsync {}, {} threads, {}{}{}{}", machines, replicas,
-            has_transactions ? "transactions"
-            : is_sharded     ? "sharded"
-                             : "one coordinator",
+            colocates          ? "transactions and co-location"
+            : has_transactions ? "transactions"
+            : is_sharded       ? "sharded"
+                               : "one coordinator",
             always_sync ? "always" : "everysec", threads, kFaultMixNames[static_cast<size_t>(mix)],
             datacenters == 1 ? "" : ", two datacenters", has_little_memory ? ", little memory" : "",
             has_leases ? ", leases" : "");
@@ -92,7 +95,8 @@ struct Setup {
     FaultMix mix = FaultMix::overlapping;
     bool is_sharded = false, always_sync = false;
     bool has_little_memory = false, has_finale = false;
-    bool regroups = false;  // an operator asks for one coordinator during the run
+    bool regroups = false;   // an operator asks for one coordinator during the run
+    bool colocates = false;  // an operator keeps adding and removing rules for the keys in use
 };
 
 class LinearizableTrial {
@@ -232,16 +236,36 @@ class LinearizableTrial {
         cluster_.say("the ring is sharded");
     }
 
+    /// Gives the keys of some models a random slot, and takes the rules of the others away.
+    void change_colocation() {
+        SimMachine& machine = cluster_.machine(static_cast<unsigned>(rng_.below(cluster_.size())));
+        if (!machine.serves() || machine.gone || !cluster_.is_quiet() ||
+            machine.process->control().level_changes().current())
+            return;
+        ColocationEdit edit;
+        for (const verify::DataModel* const model : verify::all_models()) {
+            const RulePattern keys{fmt::format("{}{}:", kPrefix, model->name), true};
+            rng_.one_in(3) ? edit.removed.push_back(keys)
+                           : edit.added.push_back({keys, static_cast<SlotId>(rng_.below(kSlots))});
+        }
+        cluster_.say("changing the co-location rules");
+        machine.process->control().level_changes().add({.kind = LevelChange::Kind::colocate, .edit = edit});
+        // The next fault may come in any phase of the change.
+        for (uint64_t ticks = rng_.below(4 * kSecond / kFaultTickUs); ticks != 0; --ticks) tick();
+    }
+
     void work() {
         clients_.start(kClients);
         for (int i = 0; i < 3; ++i) tick();
         if (setup_.has_transactions) shard_ring();
         const bool has_nemesis = has_faults(FaultMix::overlapping);
-        for (int64_t us = 0; us < options_.seconds * kSecond; us += kFaultTickUs)
+        for (int64_t us = 0; us < options_.seconds * kSecond; us += kFaultTickUs) {
+            if (setup_.colocates && (us == 0 || rng_.one_in(8))) change_colocation();
             tick([&] {
                 limit_memory();
                 if (has_nemesis) nemesis_.step();
             });
+        }
         if (!has_nemesis) return;
         nemesis_.heal();
         if (!setup_.has_finale) return;

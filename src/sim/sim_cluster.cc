@@ -227,7 +227,8 @@ bool SimCluster::is_quiet(std::string* why) {
             return no(fmt::format("machine {} has epoch {}, another has {}", machine->index, state.epoch,
                                   ring->epoch()));
         const auto asked = machine->process->control().level_changes().current();
-        if (state.move || (asked && asked->kind == LevelChange::Kind::set_factor))
+        if (state.move || state.colocation.is_changing() ||
+            (asked && asked->kind == LevelChange::Kind::set_factor))
             return no("a ring change is in progress");
         if (state.member(machine->id) == nullptr)
             return no(fmt::format("machine {} is not in the ring", machine->index));

@@ -10,7 +10,9 @@
 namespace torc {
 
 TransactionAttempt::TransactionAttempt(SharedStepPort port, Terms terms)
-    : port_(std::move(port)), terms_(std::move(terms)), ref_{terms_.id, terms_.is_linearizable} {}
+    : port_(std::move(port)),
+      terms_(std::move(terms)),
+      ref_{terms_.id, terms_.is_linearizable, 0, terms_.moves_keys} {}
 
 void TransactionAttempt::fetch(std::vector<ShardStep> steps, OnFetched on_fetched, OnRoundEnd done) {
     TORC_CHECK(is_open_ && !steps.empty());
@@ -34,6 +36,7 @@ void TransactionAttempt::send_round(std::vector<ShardStep> steps, std::function<
     const auto start = [this](ShardStep step, std::function<void(bool)> finished) {
         step.attempt = ref_.id;
         step.is_linearizable = ref_.is_linearizable;
+        step.moves_keys = ref_.moves_keys;
         step.age = terms_.age;
         step.primary = ref_.primary;
         step.extends = step.kind == StepKind::lock && locked_.contains(step.shard);
@@ -81,7 +84,9 @@ void TransactionAttempt::commit(CommitRecord record, std::function<void(CommitOu
     only_read.erase(ref_.primary);
     unlock({only_read.begin(), only_read.end()});
 
-    if (locked_.size() > 1) return commit_by_record(std::move(record), std::move(done));
+    // A move must end in this attempt: another one could make a second copy of a key's elements.
+    if (locked_.size() > 1 || (ref_.moves_keys && !record.empty()))
+        return commit_by_record(std::move(record), std::move(done));
     commit_in_one_step(record.empty() ? ref_.step(StepKind::apply, ref_.primary)
                                       : ref_.apply_step(std::move(record.front())),
                        std::move(done));

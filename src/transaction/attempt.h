@@ -31,6 +31,7 @@ class TransactionAttempt : public std::enable_shared_from_this<TransactionAttemp
         int64_t patience_ms = 0;  // for which commit() sends a step again
         /// Other nodes leave the attempt's locks alone while this lives.
         std::shared_ptr<void> registration = nullptr;
+        bool moves_keys = false;
     };
     struct Failure {
         ShardStep step;

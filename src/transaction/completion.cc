@@ -45,6 +45,8 @@ void apply_record(const SharedStepPort& port, const AttemptRef& attempt, CommitR
         port, std::move(others), deadline_ms,
         [port, last = std::move(last), deadline_ms, done = std::move(done)](Applied so_far) mutable {
             if (!so_far.is_complete) return done(so_far);
+            if (so_far.is_partial && last.front().moves_keys)
+                last.front().keys.clear();  // a key hasn't arrived
             apply_steps(port, std::move(last), deadline_ms, [so_far, done = std::move(done)](Applied own) {
                 done({own.is_complete, so_far.is_exact && own.is_exact, so_far.is_partial || own.is_partial});
             });

@@ -12,8 +12,16 @@ struct AttemptRef {
     AttemptId id;
     bool is_linearizable = false;
     ShardId primary = 0;
+    bool moves_keys = false;
 
-    ShardStep step(StepKind kind, ShardId shard) const { return {kind, shard, is_linearizable, id}; }
+    ShardStep step(StepKind kind, ShardId shard) const {
+        return {.kind = kind,
+                .shard = shard,
+                .is_linearizable = is_linearizable,
+                .attempt = id,
+                .moves_keys = moves_keys,
+                .primary = primary};
+    }
     ShardStep apply_step(ShardChanges changes) const;
 };
 

@@ -31,14 +31,18 @@ std::string encode_lock(const AttemptLock& lock) {
     out.u64(lock.age.tie_breaker);
     out.u16(lock.primary);
     out.i64(lock.locked_ms);
+    out.u8(lock.moves_keys ? 1 : 0);
     for (const uint64_t key : lock.keys) out.u64(key);
     return out.take();
 }
 
 AttemptLock decode_lock(const HashField& field) {
     WireReader in(field.value);
-    AttemptLock lock{
-        attempt_of(field), {in.i64(), in.u64()}, static_cast<ShardId>(in.u16() % kShards), in.i64()};
+    AttemptLock lock{attempt_of(field),
+                     {in.i64(), in.u64()},
+                     static_cast<ShardId>(in.u16() % kShards),
+                     in.i64(),
+                     in.flag()};
     while (in.ok() && in.left() != 0) lock.keys.push_back(in.u64());
     return lock;
 }
@@ -107,9 +111,9 @@ LockVerdict LockTable::judge(const ShardStep& step, const IsLapsed& is_lapsed) c
     const bool holds_locks = step.kind == StepKind::lock && !step.is_first_lock();
     LockVerdict verdict = LockVerdict::free;
     for (const AttemptLock& other : all) {
-        if (other.attempt == step.attempt || !(is_full || overlap(keys, other.keys)) ||
-            is_lapsed(other.attempt))
-            continue;
+        if (other.attempt == step.attempt || !(is_full || overlap(keys, other.keys))) continue;
+        // The changes of a lapsed lock may still come, and must find their keys.
+        if (is_lapsed(other.attempt) && !step.moves_keys) continue;
         if (holds_locks && other.age < step.age && !mutant("nobody-gives-way")) return LockVerdict::give_way;
         verdict = LockVerdict::wait;
     }
@@ -152,8 +156,9 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
 
 StepStatus LockTable::lock(const ShardStep& step, int64_t now_ms) {
     const std::optional<AttemptLock> held = lock_of(step.attempt);
-    const AttemptLock next{step.attempt, step.age, step.primary, held ? held->locked_ms : now_ms,
-                           keys_after(step, held)};
+    const AttemptLock next{step.attempt,    step.age,
+                           step.primary,    held ? held->locked_ms : now_ms,
+                           step.moves_keys, keys_after(step, held)};
     if (!held || held->keys != next.keys) put(kLockField, step.attempt, encode_lock(next));
     return StepStatus::done;
 }

@@ -30,6 +30,7 @@ struct AttemptLock {
     TransactionAge age = {};
     ShardId primary = 0;
     int64_t locked_ms = 0;            // cluster time
+    bool moves_keys = false;          // such a lock never lapses
     std::vector<uint64_t> keys = {};  // none: the whole shard
 };
 

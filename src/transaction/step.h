@@ -77,6 +77,9 @@ struct ShardStep {
     /// `commit`: the record. `apply`: the changes. `read` and `end_wait`: a blocked command, if any.
     std::string payload = {};
     std::vector<ListingRequest> listings = {};
+    /// The attempt moves keys out of its primary shard, to their new names (docs/internals/colocation.md).
+    bool moves_keys = false;
+    uint64_t ring_epoch = 0;  // under which the executor has named the keys of a read or lock
 
     // ---- of `lock`
     TransactionAge age = {};
@@ -112,7 +115,7 @@ struct FetchedCell {
 };
 
 struct KeyInListing {
-    std::string key;  // without its database
+    std::string name;  // of the cell
     ValueType type = ValueType::string;
 };
 

@@ -48,6 +48,8 @@ std::string encode_step(const ShardStep& step) {
     out.u8(step.is_linearizable ? 1 : 0);
     out.u64(step.attempt.node);
     out.u64(step.attempt.number);
+    out.u8(step.moves_keys ? 1 : 0);
+    out.varint(step.ring_epoch);
     if (step.kind == StepKind::lock) {
         out.i64(step.age.began_ms);
         out.u64(step.age.tie_breaker);
@@ -73,6 +75,8 @@ std::optional<ShardStep> decode_step(std::string_view bytes, std::span<const std
     WireReader in(bytes);
     ShardStep step{
         static_cast<StepKind>(in.varint(kStepKinds - 1)), read_shard(in), in.flag(), {in.u64(), in.u64()}};
+    step.moves_keys = in.flag();
+    step.ring_epoch = in.varint();
     if (step.kind == StepKind::lock) {
         step.age = {in.i64(), in.u64()};
         step.primary = read_shard(in);
@@ -108,7 +112,7 @@ std::string encode_step_reply(const StepReply& reply) {
     write_list(out, reply.listings, [&](const ShardListing& listing) {
         out.varint(listing.count);
         write_list(out, listing.keys, [&](const KeyInListing& listed) {
-            out.string(listed.key);
+            out.string(listed.name);
             out.u8(static_cast<uint8_t>(listed.type));
         });
     });

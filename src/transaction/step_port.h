@@ -15,7 +15,8 @@ class StepPort {
     using OnReply = std::function<void(StepReply)>;
 
     virtual ~StepPort() = default;
-    /// The step runs at most once. `on_reply` is called once, and not from inside this call.
+    /// The step runs at most once. `on_reply` is called once, and not from inside this call. The reply to an
+    /// `apply` that brings keys from another shard waits until most replicas have synced them.
     virtual void send(const ShardStep& step, OnReply on_reply) = 0;
     /// Runs the task after a short pause.
     virtual void after_pause(std::function<void()> task) = 0;

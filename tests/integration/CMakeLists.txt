@@ -82,6 +82,10 @@ torc_test(NAME process.several_slots LABELS process TIMEOUT 300 COMMAND ${python
 set(cross_shard_test ${python} ${here}/cluster/cross_shard_test.py ${server})
 torc_test(NAME process.cross_shard LABELS process TIMEOUT 300 ALSO asan tsan COMMAND ${cross_shard_test} Leaderless)
 torc_test(FULL NAME process.cross_shard_linearizable LABELS process TIMEOUT 400 COMMAND ${cross_shard_test} Linearizable)
+torc_test(FULL NAME process.cross_shard_moving_keys LABELS process TIMEOUT 600 ALSO asan tsan COMMAND ${cross_shard_test} MovingKeys MovingLinearizableKeys)
+set(colocation_test ${python} ${here}/cluster/colocation_test.py ${server} ${tool})
+torc_test(NAME process.colocation LABELS process TIMEOUT 240 COMMAND ${colocation_test} -k the_command)
+torc_test(FULL NAME process.colocation_clusters LABELS process TIMEOUT 900 COMMAND ${colocation_test})
 torc_test(NAME process.auto_switch LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/auto_switch_test.py ${server})
 torc_test(NAME process.founding LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/founding_test.py ${server})
 set(databases_test ${python} ${here}/cluster/cluster_databases_test.py ${server} ${tool})
@@ -129,6 +133,7 @@ set(linearizable_soak ${python} ${here}/linearizable/linearizable_soak.py ${serv
 torc_test(FULL NAME process.linearizable_soak LABELS process TIMEOUT 600 COMMAND ${linearizable_soak})
 torc_test(FULL NAME process.linearizable_soak_sharded LABELS process TIMEOUT 600 COMMAND ${linearizable_soak} --sharded)
 torc_test(FULL NAME process.linearizable_soak_transactions LABELS process TIMEOUT 600 COMMAND ${linearizable_soak} --transactions)
+torc_test(FULL NAME process.linearizable_soak_colocation LABELS process TIMEOUT 600 COMMAND ${linearizable_soak} --transactions --colocate)
 
 # ---- migration: replication, imports, exports and MIGRATE
 torc_test(NAME process.import LABELS process TIMEOUT 300 COMMAND ${python} ${here}/migration/import_test.py ${server} ${tool})

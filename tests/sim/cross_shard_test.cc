@@ -225,6 +225,16 @@ TEST_P(CrossShard, ABlockingPopMissesNoPush) {
     }
 }
 
+TEST_P(CrossShard, OnlyALinearizablePipelineKeepsItsOrderAcrossShards) {
+    const Connection client = connect(0);
+    cluster_.freeze(1);
+    write(client, {"SET " + x_ + " 1", "SET " + y_ + " 1"});
+    cluster_.run_for(20 * kMs);
+    EXPECT_EQ(ask(2, "EXISTS " + y_), is_linearizable() ? ":0\r\n" : ":1\r\n");
+    cluster_.thaw(1);
+    EXPECT_EQ(read(client), "+OK\r\n+OK\r\n");
+}
+
 TEST_P(CrossShard, ALevelSwitchWaitsForATransaction) {
     const Connection client = begin_move(2);
     EXPECT_EQ(

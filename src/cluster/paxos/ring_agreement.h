@@ -51,7 +51,8 @@ struct RingStep {
         begin_switch,
         finish_switch,
         abort_switch,
-        begin_swap,  // lapses and ends like a switch
+        begin_swap,      // lapses and ends like a switch
+        set_colocation,  // lapses like a switch. Announced rules also end like one
     };
     Kind kind = Kind::join;
     RingMember member;      // join, replace: who comes (vnodes, datacenter and rack filled in)
@@ -59,7 +60,7 @@ struct RingStep {
                             // switch_to_one: the coordinator if it can be, or 0
     /// The epoch that is meant; in others the step lapses. For finish, abort, the steps of level_steps.h, and
     /// for leave and set_replication unless 0. A join or a replacement with one lapses only on a ring that
-    /// has used levels or swaps.
+    /// has used levels, swaps or co-location.
     uint64_t of_epoch = 0;
     uint32_t replication_factor = 0;  // set_replication
     Coordinators coordinators = Coordinators::automatic;  // set_coordination
@@ -67,6 +68,7 @@ struct RingStep {
     LevelSwitch levels = {};   // begin_switch
     int64_t now_ms = 0;        // finish_switch: the cluster time
     DatabaseSwap swap = {};    // begin_swap
+    Colocation colocation = {};  // set_colocation
 };
 
 class RingAgreement {

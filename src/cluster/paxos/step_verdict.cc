@@ -75,8 +75,8 @@ StepVerdict judge_arrival(const RingState& ring, const RingStep& step) {
     if (is_barred(ring, id))
         return refused(fmt::format("{} was removed by force and may not come back", node_name(id)), true);
     // The node was checked against the linearizable keys and the databases of that epoch. It asks again.
-    if (step.of_epoch != 0 && step.of_epoch != ring.epoch && (ring.has_used_levels() || ring.has_used_swaps()) &&
-        ring.member(id) == nullptr)
+    if (step.of_epoch != 0 && step.of_epoch != ring.epoch && ring.member(id) == nullptr &&
+        (ring.has_used_levels() || ring.has_used_swaps() || ring.has_used_colocation()))
         return refused(fmt::format("the ring has changed since {} asked to join", node_name(id)), true);
     if (step.kind == StepKind::join) {
         if (moves(ring, Move::join, id)) return done(fmt::format("{} is joining", node_name(id)));
@@ -148,6 +148,18 @@ StepVerdict judge_first_owner(const RingState& ring, const RingStep& step) {
     return {StepVerdict::Kind::possible, std::move(*next), {}, false};
 }
 
+StepVerdict with_colocation(RingState ring, Colocation next) {
+    ++ring.epoch;
+    ring.colocation = std::move(next);
+    return verdict_of(std::move(ring));
+}
+
+/// Keys move by transactions, within one datacenter.
+bool strands_moving_keys(const RingState& ring, const RingState& next) {
+    const Coordinators setting = next.level_switch ? next.level_switch->coordinators : next.coordinators;
+    return ring.colocation.moves_keys() && (setting != ring.coordinators || next.has_several_datacenters());
+}
+
 /// The proposer has checked the members under `of_epoch`, which says nothing about another ring.
 StepVerdict judge_level_step(const RingState& ring, const RingStep& step) {
     if (step.of_epoch != ring.epoch)
@@ -155,6 +167,10 @@ StepVerdict judge_level_step(const RingState& ring, const RingStep& step) {
     if (step.kind == StepKind::make_joint) return verdict_of(make_move_joint(ring));
     if (step.kind == StepKind::begin_switch) return verdict_of(begin_level_switch(ring, step.levels));
     if (step.kind == StepKind::begin_swap) return verdict_of(begin_swap(ring, step.swap));
+    if (step.kind == StepKind::set_colocation) return with_colocation(ring, step.colocation);
+    if (ring.announces_rules())
+        return with_colocation(ring, step.kind == StepKind::finish_switch ? ring.colocation.advanced()
+                                                                          : ring.colocation.reversed());
     if (ring.next_swap) return verdict_of(end_swap(ring, step.kind == StepKind::finish_switch));
     return verdict_of(step.kind == StepKind::finish_switch ? finish_level_switch(ring, step.now_ms)
                                                            : abort_level_switch(ring));
@@ -182,6 +198,7 @@ StepVerdict judge_by_kind(const RingState& ring, const RingStep& step, const Wis
         case StepKind::make_joint:
         case StepKind::begin_switch:
         case StepKind::begin_swap:
+        case StepKind::set_colocation:
         case StepKind::finish_switch:
         case StepKind::abort_switch:
             return judge_level_step(ring, step);
@@ -204,6 +221,7 @@ StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMe
     const RingState& next = verdict.next;
     // Members prepare a switch under one epoch, so the next step has to end it.
     if (ring.is_switching() && next.is_switching()) return refused(ring.describe_switch(), false);
+    if (strands_moving_keys(ring, next)) return refused(std::string(kKeysAreMoving), false);
     if (next.has_one_group && !next.allows_one_group(next.coordinators))
         return refused("the linearizable keys form one group, so every owner has to hold every key", true);
     return verdict;

@@ -12,6 +12,19 @@ bool covers_every_key_of(const LinearizableKeys& outer, const LinearizableKeys& 
     return std::ranges::all_of(inner.prefixes, [&](const std::string& each) { return outer.covers(each); });
 }
 
+Result<void> check_colocation(const RingState& ring, const ColocationEdit& edit) {
+    const Result<ColocationRules> wanted = ring.colocation.rules_after(edit);
+    if (!wanted) return fail(wanted.error());
+    if (*wanted == ring.colocation.rules) return {};
+    if (!ring.has_transactions())
+        return fail(ErrorKind::refused,
+                    "keys can change their slots only on a sharded ring with transactions");
+    // Each datacenter has its own leaderless locks, so none could keep the others from a key that it moves.
+    if (ring.has_several_datacenters())
+        return fail(ErrorKind::refused, "keys can't change their slots on a ring with several datacenters");
+    return {};
+}
+
 }  // namespace
 
 RingState found_linearizable_ring(uint64_t cluster_id, uint32_t replication_factor, const RingMember& founder,
@@ -98,6 +111,11 @@ bool switch_releases_keys(const RingState& ring) {
 
 bool LevelChange::holds_on(const RingState& ring) const {
     if (kind == Kind::swap_databases) return first_db == second_db;
+    if (kind == Kind::colocate) {
+        const Colocation& present = ring.colocation;
+        return !ring.announces_rules() && present.rules_after(edit) == present.rules &&
+               edit.learns.value_or(present.learns) == present.learns;
+    }
     if (kind == Kind::set_factor) return ring.next_factor() == replication_factor;
     if (kind == Kind::set_coordinators)
         return ring.coordinators == coordinators && !ring.regroups_with(coordinators);
@@ -105,6 +123,8 @@ bool LevelChange::holds_on(const RingState& ring) const {
 }
 
 Result<LevelSwitch> LevelChange::applied_to(const RingState& ring) const {
+    if (kind == Kind::colocate)
+        if (const auto checked = check_colocation(ring, edit); !checked) return fail(checked.error());
     if (kind == Kind::set_coordinators) return LevelSwitch{ring.linearizable, coordinators};
     if (kind != Kind::add_prefix && kind != Kind::remove_prefix)
         return LevelSwitch{ring.linearizable, ring.coordinators};

@@ -33,16 +33,25 @@ bool switch_releases_keys(const RingState& ring);
 
 /// One requested change of the ring that needs all members, and whose client waits for the outcome.
 struct LevelChange {
-    enum class Kind : uint8_t { add_prefix, remove_prefix, set_coordinators, set_factor, swap_databases };
+    enum class Kind : uint8_t {
+        add_prefix,
+        remove_prefix,
+        set_coordinators,
+        set_factor,
+        swap_databases,
+        colocate
+    };
     Kind kind = Kind::add_prefix;
     std::string prefix = {};
     Coordinators coordinators = Coordinators::automatic;
     uint32_t replication_factor = 0;
     DbId first_db = 0, second_db = 0;
+    ColocationEdit edit = {};
 
     /// True if the ring already is as the change would make it, or is moving there.
     bool holds_on(const RingState& ring) const;
-    /// The levels after the change. Fails as with_prefix() and without_prefix() do.
+    /// The levels after the change. Fails as with_prefix() and without_prefix() do, and for
+    /// co-location rules that the ring can't have.
     Result<LevelSwitch> applied_to(const RingState& ring) const;
 };
 

@@ -27,6 +27,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "cluster/ring/linearizable_keys.h"
+#include "cluster/wire/colocation.h"
 #include "cluster/wire/database_numbers.h"
 #include "cluster/wire/node_id.h"
 #include "cluster/wire/shard_set.h"
@@ -141,7 +142,12 @@ struct RingState {
     DatabaseNumbers databases;
     /// A swap takes two steps, like a level switch. Commands on keys wait while there is a `next_swap`.
     std::optional<DatabaseSwap> next_swap, last_swap;
+    Colocation colocation;
 
+    /// `db` and `key` are as clients name them. A moving key has a second name.
+    CellName name_of(DbId db, std::string_view key) const {
+        return colocation.rules.name_of(databases.stored(db), key);
+    }
     const RingMember* member(NodeId id) const;
     bool changes_factor() const { return move && move->kind == RingMove::Kind::set_factor; }
     /// The replication factor once the move, if any, is finished.
@@ -163,8 +169,14 @@ struct RingState {
     bool has_used_levels() const { return groups_since != 0 || level_switch.has_value(); }
     /// True if databases were or are being swapped. Older releases can't read such a ring.
     bool has_used_swaps() const { return next_swap || last_swap || !databases.is_identity(); }
-    /// True between the two steps of a level switch or a swap. The ring then takes no other step.
-    bool is_switching() const { return level_switch || next_swap; }
+    /// Older releases can't read such a ring either.
+    bool has_used_colocation() const { return colocation.has_had_rules() || !colocation.learns; }
+    bool has_several_datacenters() const;
+    /// True between the two steps of a level switch or a swap.
+    bool pauses_commands() const { return level_switch || next_swap; }
+    bool announces_rules() const { return colocation.phase == Colocation::Phase::announced; }
+    /// True while all members prepare the ring's next step. The ring then takes no other step.
+    bool is_switching() const { return pauses_commands() || announces_rules(); }
     /// A clause for messages, while is_switching().
     std::string describe_switch() const;
     friend bool operator==(const RingState&, const RingState&) = default;
@@ -232,6 +244,7 @@ class RingTable {
     bool has_levels() const { return !state_.linearizable.empty() || state_.level_switch.has_value(); }
     /// `key` as clients name it, without its database.
     KeyLevel level_of(std::string_view key) const;
+    SlotId slot_of(std::string_view key) const { return state_.colocation.rules.slot_of(key); }
     bool owns(NodeId id, ShardId shard) const;      // now
     bool will_own(NodeId id, ShardId shard) const;  // once the move is finished
     /// How many of its own datacenter come before `id` in this list; kAllOwners when it isn't there.

@@ -4,8 +4,9 @@
 //   format 2, for a ring that lets one node coordinate all shards; what comes is the same
 //   format 3, for spares, Coordinators::all or grown, has a u8 Coordinators right after the format
 //   format 4, for a ring that has used linearizable keys, is format 3 with the last two lines
-//   format 5, for a ring that has swapped databases, is format 4 followed by DatabaseNumbers, the next swap and
-//   the last one. A swap is u8 0 for none, or u8 1, u8 first, u8 second, u64 node, u64 epoch
+//   format 5, for a ring that has swapped databases, is format 4 followed by DatabaseNumbers, the next swap
+//   and the last one. A swap is u8 0 for none, or u8 1, u8 first, u8 second, u64 node, u64 epoch
+//   format 6, for a ring that has used co-location, is format 5 followed by Colocation
 //   u16 members: { u64 id, u16 vnodes, u8 length, datacenter, u8 length, rack }, by ascending id
 //   tokens: u32 count, { u16 shard, u8 member }, by (shard, owner)
 //   u8 kind of move, 0 for none: { u64 subject, u64 replaced, tokens }; set_factor adds a u8 factor
@@ -24,7 +25,7 @@ namespace torc {
 namespace {
 
 constexpr uint8_t kRingFormat = 1, kFormatOneCoordinator = 2, kFormatExtended = 3, kFormatLevels = 4,
-                  kFormatSwaps = 5;
+                  kFormatSwaps = 5, kFormatColocation = 6;
 constexpr uint8_t kHasOneGroup = 1, kIsJoint = 2, kHasSwitch = 4;
 static_assert(LinearizableKeys::kMaxPrefixes <= 255 && LinearizableKeys::kMaxPrefixBytes <= 0xffff);
 static_assert(kMaxRingMembers <= 256, "a member's place is one byte");
@@ -166,6 +167,7 @@ bool levels_fit(const RingState& ring) {
 
 /// The oldest format that can hold the ring, so that older releases can read it.
 uint8_t format_of(const RingState& ring) {
+    if (ring.has_used_colocation()) return kFormatColocation;
     if (ring.has_used_swaps()) return kFormatSwaps;
     if (ring.has_used_levels() || !ring.linearizable.empty()) return kFormatLevels;
     if (ring.coordinators >= Coordinators::all || ring.has_spares()) return kFormatExtended;
@@ -218,7 +220,7 @@ bool move_fits(const RingState& ring) {
 
 bool take_ring(WireReader& in, RingState& ring) {
     const auto format = in.u8();
-    if (format < kRingFormat || format > kFormatSwaps) return false;
+    if (format < kRingFormat || format > kFormatColocation) return false;
     if (format == kFormatOneCoordinator) ring.coordinators = Coordinators::one;
     if (format >= kFormatExtended) ring.coordinators = static_cast<Coordinators>(in.u8());
     if (ring.coordinators > Coordinators::grown) return false;
@@ -243,6 +245,8 @@ bool take_ring(WireReader& in, RingState& ring) {
     }
     if (format >= kFormatLevels && !take_levels(in, ring)) return false;
     if (format >= kFormatSwaps && !take_swaps(in, ring)) return false;
+    if (format >= kFormatColocation) ring.colocation = Colocation::read(in);
+    if (ring.announces_rules() && (ring.move || ring.pauses_commands())) return false;
     if (!in.finished() || format != format_of(ring) || !levels_fit(ring)) return false;
     // No ring yet, or one with a name, an epoch and somebody in it.
     const bool none = ring.members.empty();
@@ -281,6 +285,9 @@ std::string encode_ring(const RingState& ring) {
     for (const NodeId id : ring.barred) append_le(bytes, id);
     if (format >= kFormatLevels) append_levels(bytes, ring);
     if (format >= kFormatSwaps) append_swaps(bytes, ring);
+    WireWriter rules;
+    if (format >= kFormatColocation) ring.colocation.write(rules);
+    bytes += rules.bytes();
     return bytes;
 }
 

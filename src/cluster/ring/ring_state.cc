@@ -52,12 +52,17 @@ bool RingState::takes_spares(std::string_view datacenter) const {
 bool RingState::may_switch() const {
     const bool is_automatic =
         coordinators == Coordinators::automatic || (coordinators == Coordinators::grown && !has_spares());
-    return is_automatic && allows_one_group(Coordinators::one);
+    return is_automatic && !colocation.is_changing() && allows_one_group(Coordinators::one);
 }
 
 bool RingState::has_transactions() const {
+    if (colocation.is_changing()) return true;
     return coordinators != Coordinators::all && !members.empty() && !allows_one_group(coordinators) &&
            !may_switch();
+}
+
+bool RingState::has_several_datacenters() const {
+    return std::ranges::adjacent_find(members, std::not_equal_to(), &RingMember::datacenter) != members.end();
 }
 
 bool RingState::has_spares() const {
@@ -71,6 +76,7 @@ bool RingState::allows_one_group(Coordinators setting) const {
 }
 
 std::string RingState::describe_switch() const {
+    if (announces_rules()) return std::string(kKeysAreMoving);
     return std::string(next_swap ? "a SWAPDB is in progress" : kLevelSwitchUnderWay);
 }
 

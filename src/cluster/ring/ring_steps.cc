@@ -227,6 +227,7 @@ Result<RingState> force_remove(const RingState& ring, NodeId id) {
     RingState next = next_epoch(ring);
     next.level_switch.reset();                   // it needs every member
     next.next_swap.reset();                      // likewise
+    if (next.announces_rules()) next.colocation = next.colocation.reversed();
     if (next.move) next.move->is_joint = false;  // other nodes may have to catch up now
     if (next.move && (next.changes_factor() || next.move->subject == id || next.move->replaced == id))
         drop_move(next);

@@ -35,8 +35,8 @@ std::string lock_table_name(ShardId shard, bool is_linearizable, std::string_vie
     return name;
 }
 
-void CellName::add_header(DbId db) {
-    const SlotTag& tag = tag_of_slot(key_slot(name_));
+void CellName::add_header(DbId db, SlotId slot) {
+    const SlotTag& tag = tag_of_slot(slot);
     with_header_.reserve(kCellNameHeaderBytes + name_.size());
     with_header_.append(kCellNameMarker);
     with_header_.append({'{', tag[0], tag[1], '}', static_cast<char>(db)});

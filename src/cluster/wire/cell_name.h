@@ -4,10 +4,11 @@
 // A key of database 0 is its own name. Any other key gets a header:
 //
 //   16 bytes   a fixed random marker
-//    4 bytes   a hash tag, "{xx}", which gives the name the slot of the key
+//    4 bytes   a hash tag, "{xx}", which gives the name its slot
 //    1 byte    the database
 //
-// A key of database 0 that begins with the marker gets the header too, so no two keys share a name.
+// A key of database 0 that begins with the marker gets the header too, so no two keys share a name. So does
+// a key that is co-located in another slot than its own (colocation.h).
 // Thread-safe.
 #pragma once
 
@@ -16,6 +17,7 @@
 #include <string_view>
 
 #include "base/types.h"
+#include "cluster/wire/slots.h"
 
 namespace torc {
 
@@ -61,7 +63,11 @@ inline DatabaseKey split_cell_name(std::string_view name) {
 class CellName {
   public:
     CellName(DbId db, std::string_view key) : name_(key) {
-        if (__builtin_expect(!is_own_cell_name(db, key), 0)) add_header(db);
+        if (__builtin_expect(!is_own_cell_name(db, key), 0)) add_header(db, key_slot(key));
+    }
+    /// The name that stores the key in that slot.
+    CellName(DbId db, std::string_view key, SlotId slot) : name_(key) {
+        if (!is_own_cell_name(db, key) || slot != key_slot(key)) add_header(db, slot);
     }
     CellName(const CellName&) = delete;
     CellName& operator=(const CellName&) = delete;
@@ -69,7 +75,7 @@ class CellName {
     std::string_view view() const { return name_; }
 
   private:
-    void add_header(DbId db);
+    void add_header(DbId db, SlotId slot);
 
     std::string_view name_;
     std::string with_header_;

@@ -30,7 +30,6 @@ class DatabaseNumbers {
     /// The number in cell names of the database that clients call `db`, and the reverse.
     DbId stored(DbId db) const { return stored_[db]; }
     DbId shown(DbId stored_db) const { return shown_[stored_db]; }
-    CellName name_of(DbId db, std::string_view key) const { return {stored(db), key}; }
     /// The database and key that clients know a cell by. The result points into `name`.
     DatabaseKey key_of(std::string_view name) const {
         const DatabaseKey split = split_cell_name(name);

@@ -1,9 +1,9 @@
 // The cursor of SCAN on a cluster. It stays below 2^53, because some clients parse it as a double.
 //
-//   bit    52          34..51    14..33     0..13
-//          restarted   replica   position   slot
+//   bit    47..52   46          34..45    14..33     0..13
+//          laps     restarted   replica   position   slot
 //
-// At the start of a slot the cursor is just the slot's number, and is valid on every replica. Replicas order
+// At the start of a slot the cursor has no position, and is valid on every replica. Replicas order
 // the keys of a slot differently, so a position is valid only on the replica that has issued it.
 #pragma once
 
@@ -18,17 +18,20 @@ inline constexpr uint16_t kBusVersionScanPositions = 10;
 
 struct ScanCursor {
     static constexpr unsigned kPositionBits = 20;
-    static constexpr uint64_t kPositions = uint64_t{1} << kPositionBits, kReplicaTags = uint64_t{1} << 18;
+    static constexpr uint64_t kPositions = uint64_t{1} << kPositionBits, kReplicaTags = uint64_t{1} << 12;
+    /// A cursor modulo this is a place among the keys, which is all that the members below describe. The
+    /// higher bits are those of commands/keys/scan_laps.h.
+    static constexpr uint64_t kPlaces = kSlots * kPositions * kReplicaTags * 2;
     /// All valid cursors are below this.
-    static constexpr uint64_t kLimit = kSlots * kPositions * kReplicaTags * 2;
+    static constexpr uint64_t kLimit = kPlaces << 6;
 
     SlotId slot = 0;
     uint64_t position = 0;      // the leading bits of a position in the replica's index
-    uint64_t replica = 0;       // the ring's epoch (10 bits), and the replica's place among its members (8)
+    uint64_t replica = 0;       // the ring's epoch (4 bits), and the replica's place among its members (8)
     bool is_restarted = false;  // the slot was begun on another replica before
 
     static constexpr ScanCursor decode(uint64_t number) {
-        const uint64_t rest = number / kSlots;
+        const uint64_t rest = number % kPlaces / kSlots;
         return {static_cast<SlotId>(number % kSlots), rest % kPositions, rest / kPositions % kReplicaTags,
                 rest / kPositions / kReplicaTags != 0};
     }

@@ -56,13 +56,7 @@ uint16_t crc16(std::string_view bytes) {
 }
 
 uint16_t key_slot(std::string_view key) {
-    const size_t open = key.find('{');
-    if (open != std::string_view::npos) {
-        const size_t close = key.find('}', open + 1);
-        if (close != std::string_view::npos && close != open + 1)
-            key = key.substr(open + 1, close - open - 1);
-    }
-    return crc16(key) % kSlots;
+    return crc16(hashed_part(key)) % kSlots;
 }
 
 }  // namespace torc

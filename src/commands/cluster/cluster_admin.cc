@@ -103,8 +103,11 @@ void cluster_reset(Call& call, ClusterView& view) {
     if (self != nullptr && self->in_ring && members > 1)
         return call.reply.error(
             "ERR CLUSTER RESET can't be called on a member of a ring: TORC.DRAIN it first");
-    // Only the ring says which database each key is in.
-    if (self != nullptr && self->in_ring && view.ring().has_used_swaps() && std::ranges::max(view.keys_by_slot()) != 0)
+    // Only the ring says which database and slot each key is in.
+    const bool holds_keys = self != nullptr && self->in_ring && std::ranges::max(view.keys_by_slot()) != 0;
+    if (holds_keys && view.ring().colocation.has_rules())
+        return call.reply.error("ERR CLUSTER RESET can't be called on a node that holds co-located keys");
+    if (holds_keys && view.ring().has_used_swaps())
         return call.reply.error("ERR CLUSTER RESET can't be called on a node that holds keys after a SWAPDB");
     reply_result(call, view.reset(hard));
 }

@@ -100,6 +100,20 @@ void write_cluster_state(const ClusterMap& map, bool has_quorum, const ClusterFi
     out.field("total_cluster_links_buffer_limit_exceeded", figures.links_over_limit);
 }
 
+static void write_transactions(const ClusterFigures& figures, InfoText& out) {
+    out.field("transactions_running", figures.transactions.running);
+    out.field("transactions_completed", figures.transactions.completed);
+    out.field("transactions_failed", figures.transactions.failed);
+    out.field("transaction_retries", figures.transactions.retries);
+    out.field("transaction_lock_waits", figures.transactions.lock_waits);
+    out.field("transaction_recoveries", figures.transactions.recoveries);
+    out.field("transaction_lock_tables", figures.transactions.lock_tables);
+    out.field("colocation_rules", figures.colocation.rules);
+    out.field("colocation_moving", figures.colocation.is_changing ? 1 : 0);
+    out.field("colocation_moved_keys", figures.colocation.moved_keys);
+    out.field("colocation_generation", figures.colocation.generation);
+}
+
 void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& figures, int64_t now_ms,
                            InfoText& out) {
     const auto count = [&picture](auto what) { return std::ranges::count_if(picture.nodes, what); };
@@ -133,7 +147,7 @@ void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& 
     out.field("noreplicas_replies", figures.noreplicas);
     out.field("indoubt_replies", figures.indoubt);
     out.field("finished_writes", figures.writes_finished);
-    for (const auto& [name, value] : figures.transactions) out.field(name, value);
+    write_transactions(figures, out);
     for (const auto& [reason, clients] : figures.paused_clients) out.field("paused_for_" + std::string(reason), clients);
     write_levels("reads", figures.reads, out);
     write_levels("writes", figures.writes, out);

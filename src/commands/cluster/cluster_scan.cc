@@ -38,12 +38,15 @@ std::string cursor_at(uint64_t cursor) {
     return fmt::format("0-{{{}}}-{}", std::string_view(tag.data(), tag.size()), cursor / kSlots);
 }
 
-/// The slot of all keys that can match, if they have only one.
-std::optional<SlotId> slot_of_pattern(std::string_view pattern) {
+/// The slot of all keys that can match, if they have only one that can't change during the scan.
+std::optional<SlotId> slot_of_pattern(std::string_view pattern, const Colocation* colocation) {
     const std::string_view literal = pattern.substr(0, pattern.find_first_of("*?[\\"));
     const size_t open = literal.find('{'), close = literal.find('}', open);
     const bool has_tag = close != std::string_view::npos && close > open + 1;
     if (!has_tag && literal.size() != pattern.size()) return std::nullopt;
+    if (colocation != nullptr &&
+        (colocation->rules.find(literal) != nullptr || colocation->is_moving(literal)))
+        return std::nullopt;
     return key_slot(literal);
 }
 
@@ -53,10 +56,7 @@ bool is_type_name(std::string_view word) {
                                [word](ValueType type) { return word_is(type_name(type), word); });
 }
 
-}  // namespace cluster_scan_cc
-}  // namespace
-
-std::optional<ScanCursor> parse_tagged_cursor(std::string_view cursor) {
+std::optional<uint64_t> number_of_cursor(std::string_view cursor) {
     const size_t open = cursor.find("-{"), close = cursor.find("}-", open);
     if (close == std::string_view::npos) return std::nullopt;
     const std::string_view position = cursor.substr(close + 2);
@@ -64,7 +64,15 @@ std::optional<ScanCursor> parse_tagged_cursor(std::string_view cursor) {
         return std::nullopt;
     uint64_t rest = 0;
     std::from_chars(position.data(), position.data() + position.size(), rest);
-    return ScanCursor::decode(rest * kSlots + crc16(cursor.substr(open + 2, close - open - 2)) % kSlots);
+    return (rest * kSlots + crc16(cursor.substr(open + 2, close - open - 2)) % kSlots) % ScanCursor::kLimit;
+}
+
+}  // namespace cluster_scan_cc
+}  // namespace
+
+std::optional<ScanCursor> parse_tagged_cursor(std::string_view cursor) {
+    const std::optional<uint64_t> number = cluster_scan_cc::number_of_cursor(cursor);
+    return number ? std::optional(ScanCursor::decode(*number)) : std::nullopt;
 }
 
 void cluster_scan(Call& call, ClusterView& /*view*/) {
@@ -78,7 +86,7 @@ void cluster_scan(Call& call, ClusterView& /*view*/) {
     if (at && options->slot && at->slot != options->slot)
         return call.reply.error("ERR Cursor slot mismatch with SLOT argument");
 
-    const auto matching = cluster_scan_cc::slot_of_pattern(options->pattern);
+    const auto matching = cluster_scan_cc::slot_of_pattern(options->pattern, call.keys.colocation());
     const auto only = options->slot ? options->slot : matching;
     options->slot = only;
     ScannedKeys found(call, *options);
@@ -86,7 +94,7 @@ void cluster_scan(Call& call, ClusterView& /*view*/) {
     // The call wasn't routed to the slot that comes next, so this node may not have its keys.
     if (!at || (only && at->slot < *only)) return found.reply(cursor_at(only.value_or(0)));
     if (only && at->slot != *only) return found.reply("0");
-    const uint64_t next = found.scan_from(at->encode());
+    const uint64_t next = found.scan_from(cluster_scan_cc::number_of_cursor(call.args[1]).value_or(0));
     found.reply(next == 0 ? "0" : cursor_at(next));
 }
 

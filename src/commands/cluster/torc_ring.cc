@@ -12,6 +12,7 @@
 #include "commands/cluster/cluster_map.h"
 #include "commands/cluster/clustered.h"
 #include "commands/cluster/ring_change.h"
+#include "commands/cluster/torc_colocate.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
@@ -196,7 +197,8 @@ void ring_linearizable(Call& call, ClusterView& view) {
 }
 
 void choose_coordinators(Call& call, ClusterView& view, Coordinators coordinators) {
-    if (const RingState ring = view.ring(); !ring.level_switch && !ring.regroups_with(coordinators))
+    if (const RingState ring = view.ring();
+        !ring.level_switch && !ring.colocation.is_changing() && !ring.regroups_with(coordinators))
         return reply_result(call, view.set_coordinators(coordinators));
     change_levels(call, view, {.kind = LevelChange::Kind::set_coordinators, .coordinators = coordinators});
 }
@@ -336,6 +338,9 @@ void ring_help(Call& call, ClusterView&) {
     constexpr std::string_view kLines[] = {
         "(no subcommand)",
         "    Show the ring: its epoch, each member's share of the slots, and any move in progress.",
+        "COLOCATE <LIST|ADD <pattern> ...|REMOVE <pattern> ...|AUTO <ON|OFF>>",
+        "    Store keys that are used together in one slot. A pattern is a key, or a prefix followed by '*'.",
+        "    A sharded ring learns such rules by itself unless AUTO is OFF. All members must be up.",
         "COORDINATORS <AUTO|ONE|ALL>",
         "    ONE: a single node coordinates all keys, so commands, scripts and transactions may combine any",
         "    keys; the next node takes over if it fails. For rings in which every node holds every key.",
@@ -363,6 +368,7 @@ constexpr uint64_t kSteering = kAdmin | kNoScript | kStale;
 constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kRingSubcommands[] = {
+    {"colocate", -3, kSteering, kAdminSlow, {}, clustered<ring_colocate>},
     {"coordinators", 3, kSteering, kAdminSlow, {}, clustered<set_coordinators>},
     before_exec({"create", -2, kSteering, kAdminSlow, {}, clustered<create_cluster>}, prepare_create),
     {"force-remove", 3, kSteering, kAdminSlow, {}, clustered<force_remove>},

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/config/config.h"
 #include "base/hashing/sha.h"
+#include "cluster/wire/colocation.h"
 #include "commands/call.h"
 #include "commands/clients.h"
 #include "commands/cluster_view.h"
@@ -61,6 +62,12 @@ void migrate(Call& call) {
 }
 
 MigratingKeys* migrating_keys(Call& call) {
+    // A lease is kept by the key's coordinator, but the commands of a moving key run on any node.
+    if (const Colocation* const colocation = call.keys.colocation();
+        colocation != nullptr && colocation->is_moving(call.args[2])) {
+        call.reply.error(kTryAfterMove);
+        return nullptr;
+    }
     MigratingKeys* const keys = call.node.clients().migrating_keys();
     if (keys == nullptr) call.reply.error("ERR this server can't migrate keys");
     return keys;

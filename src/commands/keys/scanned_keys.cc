@@ -7,16 +7,32 @@
 #include "commands/keys/type_name.h"
 
 namespace torc {
+namespace {
+
+bool may_be_in_slot(const Colocation* colocation, std::string_view key, SlotId slot) {
+    if (colocation == nullptr) return key_slot(key) == slot;
+    return colocation->rules.slot_of(key) == slot || colocation->other_slot_of(key) == slot;
+}
+
+}  // namespace
 
 void ScannedKeys::visit(std::string_view key, ValueType type) {
-    if (options_.slot && key_slot(key) != options_.slot) return;
+    if (options_.slot && !may_be_in_slot(call_.keys.colocation(), key, *options_.slot)) return;
     ++visited_;
+    if (laps_ && !laps_->lists(key)) return;
     if (!options_.matches(key) || (options_.by_type && !word_is(type_name(type), options_.type))) return;
     ++admitted_;
     keys_.bulk(key);
 }
 
 uint64_t ScannedKeys::scan_from(uint64_t cursor) {
+    const Colocation* const colocation = call_.keys.colocation();
+    if (colocation == nullptr || cursor >= ScanCursor::kLimit || options_.slot) return walk_from(cursor);
+    const ScanLaps& laps = laps_.emplace(*colocation, cursor);
+    return laps.cursor_at(walk_from(cursor % ScanCursor::kPlaces));
+}
+
+uint64_t ScannedKeys::walk_from(uint64_t cursor) {
     constexpr uint64_t kStepsAhead = 100;
     constexpr uint64_t kKeysPerStep = 4;  // about
     // The steps are limited too, because a nearly empty index yields few keys.

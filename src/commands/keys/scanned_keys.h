@@ -8,6 +8,7 @@
 
 #include "base/buffer.h"
 #include "commands/call.h"
+#include "commands/keys/scan_laps.h"
 #include "commands/keys/scan_options.h"
 
 namespace torc {
@@ -24,10 +25,12 @@ class ScannedKeys {
     void reply(std::string_view cursor);
 
   private:
+    uint64_t walk_from(uint64_t cursor);
     void visit(std::string_view key, ValueType type);
 
     Call& call_;
     const ScanOptions& options_;
+    std::optional<ScanLaps> laps_;  // on a cluster
     Buffer found_;
     ReplyWriter keys_{found_};
     size_t visited_ = 0, admitted_ = 0;

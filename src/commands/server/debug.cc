@@ -82,6 +82,9 @@ void populate(Call& call) {
     if (const ClusterView* const cluster = call.node.cluster();
         cluster != nullptr && call.client.in_multi && cluster->ring().members.size() > 1)
         return call.reply.error("ERR DEBUG POPULATE is not allowed in a cluster's transaction");
+    if (const Colocation* const colocation = call.keys.colocation();
+        colocation != nullptr && colocation->is_changing())
+        return call.reply.error(kTryAfterMove);
     const auto count = parse_integer(call.args[2]);
     const auto size = call.args.size() == 5 ? parse_integer(call.args[4]) : 0;
     if (!count || *count < 0 || !size || *size < 0 || *size > (512 << 20))

@@ -5,7 +5,7 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kHasOwnKeys = 1, kHasLinearizableRing = 2;
+constexpr uint8_t kHasOwnKeys = 1, kHasLinearizableRing = 2, kHasColocatedKeys = 4;
 constexpr uint8_t kHasSwappedDatabases = 64;
 
 }  // namespace
@@ -13,6 +13,7 @@ constexpr uint8_t kHasSwappedDatabases = 64;
 void write_admission_terms(WireWriter& out, const AdmissionTerms& terms) {
     if (terms == AdmissionTerms{}) return;
     out.u8(static_cast<uint8_t>((terms.has_own_keys ? kHasOwnKeys : 0) |
+                                (terms.has_colocated_keys ? kHasColocatedKeys : 0) |
                                 (terms.databases.is_identity() ? 0 : kHasSwappedDatabases) |
                                 (terms.has_linearizable_ring ? kHasLinearizableRing : 0)));
     out.varint(terms.factor_prefixes.size());
@@ -27,6 +28,7 @@ AdmissionTerms read_admission_terms(WireReader& in) {
     if (in.left() == 0) return terms;
     const uint8_t flags = in.u8();
     terms.has_own_keys = (flags & kHasOwnKeys) != 0;
+    terms.has_colocated_keys = (flags & kHasColocatedKeys) != 0;
     terms.has_linearizable_ring = (flags & kHasLinearizableRing) != 0;
     for (uint64_t left = in.varint(KeyPolicies::kMost); left > 0; --left)
         terms.factor_prefixes.emplace_back(in.string(LinearizableKeys::kMaxPrefixBytes));

@@ -1,8 +1,8 @@
 // The facts about a node that decide whether it may enter a ring with linearizable keys. It sends them with
 // its requests to join or to meet.
 //
-// Bytes: u8 flags (1 has_own_keys, 2 has_linearizable_ring), varint n, n x text prefix. Terms with nothing to
-// say have no bytes, so such a request is that of earlier releases.
+// Bytes: u8 flags (1 has_own_keys, 2 has_linearizable_ring, 4 has_colocated_keys), varint n, n x text prefix.
+// Terms with nothing to say have no bytes, so such a request is that of earlier releases.
 //
 // Thread rule: values.
 #pragma once
@@ -24,6 +24,7 @@ struct AdmissionTerms {
     bool has_linearizable_ring = false;
     std::vector<std::string> factor_prefixes;  // of its key policies that set a replication-factor
     DatabaseNumbers databases = {};            // of its keys; sent last, with flag 64, unless the identity
+    bool has_colocated_keys = false;           // by the rules of its own ring
     friend bool operator==(const AdmissionTerms&, const AdmissionTerms&) = default;
 };
 

@@ -36,12 +36,23 @@ RingStep level_step(RingStep::Kind kind, const RingState& ring) {
 
 uint16_t bus_version_for(LevelChange::Kind kind) {
     if (kind == LevelChange::Kind::swap_databases) return kBusVersionSwaps;
+    if (kind == LevelChange::Kind::colocate) return kBusVersionColocation;
     return kind == LevelChange::Kind::set_factor ? kBusVersionFactorMoves : kBusVersionLinearizable;
 }
 
 /// Asking for the present replication factor aborts a change of it. That needs only a majority.
 bool aborts_move(const LevelChange& change, const RingState& ring) {
     return ring.changes_factor() && change.replication_factor == ring.replication_factor;
+}
+
+std::string_view name_of_switch(const RingState& ring) {
+    if (ring.announces_rules()) return "The change of the co-location rules";
+    return ring.next_swap ? "SWAPDB" : "The change of the linearizable keys";
+}
+
+/// Announced rules pause no commands, so the members may take longer to compare their copies.
+int64_t time_for_switch_ms(const RingState& ring) {
+    return (ring.announces_rules() ? 3 : 1) * LevelSwitcher::kLongestSwitchMs;
 }
 
 std::unexpected<Error> unchanged(std::string_view why) {
@@ -61,6 +72,8 @@ void SwitchPreparation::advance(StepReports& reports) {
     StepReport& own = reports.own(ring());
     if (ring().level_switch && has_factor_for(cluster_.placement.factors(), ring().level_switch->keys))
         own.failure = kHasFactorPolicy;
+    if (ring().announces_rules() && !cluster_.switch_request.is_allowed())
+        own.failure = "has cluster-coordinators all";
     if (cluster_.topology()->handover != HandoverStage::none) own.failure = "is stopping";
     if (!own.failure.empty()) return;
 
@@ -73,6 +86,10 @@ void SwitchPreparation::advance(StepReports& reports) {
     if (own.stage == SwitchStage::quiet && has_handed_off()) own.stage = SwitchStage::handed_off;
     if (reports.member_before(ring(), SwitchStage::handed_off) != 0) return;
 
+    if (ring().announces_rules()) {
+        if (ring().linearizable.covers_all() || has_compared_shards(own)) own.stage = SwitchStage::ready;
+        return;
+    }
     if (!sync_lsn_ && has_equal_copies(reports, own)) sync_lsn_ = host_.start_sync();
     if (!sync_lsn_ || !host_.is_synced(*sync_lsn_)) return;
     host_.note_prepared(ring().epoch);
@@ -108,14 +125,16 @@ ShardSet SwitchPreparation::drained_groups(const ShardSet& candidates) {
     });
 }
 
+bool SwitchPreparation::has_compared_shards(StepReport& own) {
+    if (comparison_ == nullptr) comparison_ = host_.compare(table_->owned(cluster_.self));
+    const bool has_ended = comparison_->shards_left.load() == 0;
+    if (comparison_->has_failed.load()) own.failure = "couldn't compare its keys with all other owners";
+    return has_ended && own.failure.empty();
+}
+
 bool SwitchPreparation::has_equal_copies(const StepReports& reports, StepReport& own) {
     const ShardSet& owned = table_->owned(cluster_.self);
-    if (switch_gains_keys(ring())) {
-        if (comparison_ == nullptr) comparison_ = host_.compare(owned);
-        const bool has_ended = comparison_->shards_left.load() == 0;
-        if (comparison_->has_failed.load()) own.failure = "couldn't compare its keys with all other owners";
-        if (!has_ended || !own.failure.empty()) return false;
-    }
+    if (switch_gains_keys(ring()) && !has_compared_shards(own)) return false;
     if (!switch_releases_keys(ring())) return true;
     // A redo file that is still being applied would overwrite the keys after the switch.
     const auto is_transferring = [](ShardId, const GroupSight& group) {
@@ -143,7 +162,7 @@ std::optional<RingStep> LevelSwitcher::poll_switch(const Topology& topology, int
     if (!preparation_) {
         preparation_.emplace(cluster_, host_, topology);
         switch_since_ms_ = now_ms;
-        all_propose_ms_ = now_ms + kLongestSwitchMs + kProposerGraceMs;
+        all_propose_ms_ = now_ms + time_for_switch_ms(ring) + kProposerGraceMs;
         trouble_.clear();
         // Its client may have been told that nothing was changed.
         if (ring.next_swap && ring.next_swap->node == cluster_.self && !is_own_swap(ring.next_swap))
@@ -158,8 +177,7 @@ std::optional<RingStep> LevelSwitcher::poll_switch(const Topology& topology, int
     if (trouble_.empty() && reports_.member_before(ring, SwitchStage::ready) != 0) return std::nullopt;
     if (!trouble_.empty() && !was_troubled) {
         next_regrouping_ms_ = now_ms + kRegroupingPauseMs;
-        log_warning("{} has to be aborted: {}",
-                    ring.next_swap ? "SWAPDB" : "The change of the linearizable keys", trouble_);
+        log_warning("{} has to be aborted: {}", name_of_switch(ring), trouble_);
     }
     // The member that has failed may be the proposer.
     if (!reports_.failure(ring).empty())
@@ -175,7 +193,7 @@ std::string LevelSwitcher::trouble_of_switch(const Topology& topology, int64_t n
     if (std::string failure = reports_.failure(ring); !failure.empty()) return failure;
     for (const RingMember& member : ring.members)
         if (!is_reachable(topology, member.id)) return fmt::format("node {} is down", node_name(member.id));
-    if (now_ms - switch_since_ms_ < kLongestSwitchMs) return {};
+    if (now_ms - switch_since_ms_ < time_for_switch_ms(ring)) return {};
     constexpr std::pair<SwitchStage, std::string_view> kTasks[] = {
         {SwitchStage::quiet, "finish its commands"},
         {SwitchStage::handed_off, "hand off its hints"},
@@ -184,7 +202,7 @@ std::string LevelSwitcher::trouble_of_switch(const Topology& topology, int64_t n
     for (const auto& [stage, task] : kTasks)
         if (const NodeId late = reports_.member_before(ring, stage); late != 0)
             return fmt::format("node {} did not {} within {} s", node_name(late), task,
-                               kLongestSwitchMs / 1000);
+                               time_for_switch_ms(ring) / 1000);
     return {};
 }
 
@@ -208,7 +226,9 @@ std::optional<RingStep> LevelSwitcher::poll_change(const Topology& topology, int
 
     const Result<LevelSwitch> wanted = change->applied_to(ring);
     if (ring.is_switching() || !may_propose) {
-        attempt_->has_begun |= is_own_swap(ring.next_swap) || (wanted && ring.level_switch == *wanted);
+        attempt_->has_begun |=
+            is_own_swap(ring.next_swap) || (wanted && ring.level_switch == *wanted) ||
+            (ring.announces_rules() && ring.colocation.rules_after(change->edit) == ring.colocation.other);
         if (waited_ms < kLongestChangeMs) return std::nullopt;
         return end_change(undecided(*change));
     }
@@ -241,6 +261,9 @@ std::optional<RingStep> LevelSwitcher::first_step(const RingState& ring, const L
     } else if (change.kind == LevelChange::Kind::swap_databases) {
         step.kind = RingStep::Kind::begin_swap;
         attempt_->swap = step.swap = {change.first_db, change.second_db, cluster_.self, ring.epoch + 1};
+    } else if (change.kind == LevelChange::Kind::colocate) {
+        step.kind = RingStep::Kind::set_colocation;
+        step.colocation = *ring.colocation.edited(change.edit);
     }
     return step;
 }
@@ -251,6 +274,9 @@ LevelSwitcher::Obstacle LevelSwitcher::obstacle_to(const Topology& topology, con
     if (has_factor_for(cluster_.placement.factors(), wanted.keys))
         return {fmt::format("this node {}", kHasFactorPolicy)};
     if (ring.move) return {ring.move->describe()};
+    if (ring.colocation.moves_keys() &&
+        (kind == LevelChange::Kind::colocate || wanted.coordinators != ring.coordinators))
+        return {std::string(kKeysAreMoving), true};
     for (const RingMember& member : ring.members) {
         // A node that has just been paused or restarted is alive, and its link comes back in a moment.
         const Peer* const peer = topology.peer(member.id);

@@ -2,7 +2,8 @@
 // change proposes the first step. Every member then prepares (SwitchPreparation), and the first member
 // that is up proposes the second step, or the abort if a member fails or the time runs out.
 //
-// A swap of databases takes the same steps. A change of the replication factor is requested and checked in
+// A swap of databases takes the same steps, and so do new co-location rules before their keys move.
+// A change of the replication factor is requested and checked in
 // the same way, and then goes on as a move.
 //
 // Thread rule: the control thread, except for changes(). Times are monotonic.
@@ -36,6 +37,7 @@ namespace torc {
 /// equal when every owner has acknowledged all that the leader had when the last member became quiet.
 ///
 /// For a swap of databases a member is ready when all are quiet, and it holds forwarded commands back.
+/// For co-location rules it needs equal leaderless copies, and no sync.
 class SwitchPreparation {
   public:
     /// Created at the first sight of the switch in `topology`. The references outlive this.
@@ -49,6 +51,7 @@ class SwitchPreparation {
     void advance_swap(const StepReports& reports, StepReport& own);
     bool has_handed_off();
     ShardSet drained_groups(const ShardSet& candidates);
+    bool has_compared_shards(StepReport& own);
     bool has_equal_copies(const StepReports& reports, StepReport& own);
 
     ClusterCore& cluster_;

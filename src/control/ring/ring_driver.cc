@@ -60,6 +60,17 @@ void log_factor(const RingState& before, const RingState& after, const ControlSe
             settings.replication_factor, factor);
 }
 
+void log_colocation(const Colocation& before, const Colocation& after) {
+    for (const ColocationRule& rule : before.rules.all())
+        if (after.rules.covering(rule.keys) == nullptr)
+            log_notice("Keys {:?} are no longer co-located", rule.keys.written());
+    for (const ColocationRule& rule : after.rules.all())
+        if (const ColocationRule* const earlier = before.rules.covering(rule.keys);
+            earlier == nullptr || *earlier != rule)
+            log_notice("Keys {:?} are co-located in slot {}", rule.keys.written(), rule.slot);
+    if (before.moves_keys() && !after.moves_keys()) log_notice("All keys have moved to their new slots");
+}
+
 void log_levels(const RingState& before, const RingState& after) {
     if (after.level_switch && !before.level_switch)
         log_notice("Commands wait while their keys change their level or their group");
@@ -91,6 +102,10 @@ void RingDriver::on_ring_adopted(const RingState& before) {
     if (before.cluster_id == ring.cluster_id) log_coordination(before, ring);
     if (before.cluster_id == ring.cluster_id && ring.last_swap && before.last_swap != ring.last_swap) {
         log_notice("Databases {} and {} have been swapped", ring.last_swap->first, ring.last_swap->second);
+        cluster_.swaps.note_adopted(state_.clock.wall_ms(), ring);
+    }
+    if (before.cluster_id == ring.cluster_id && before.colocation != ring.colocation) {
+        log_colocation(before.colocation, ring.colocation);
         cluster_.swaps.note_adopted(state_.clock.wall_ms(), ring);
     }
     if (draining_ && ring.cluster_id != 0 && ring.member(cluster_.self) == nullptr) {
@@ -331,8 +346,9 @@ void RingDriver::poll_levels() {
         ready |= groups_ready_to_move(*state_.settings.level_host, *table, moving_groups(*table) & ~ready);
     }
     factor_preparation_.on_tick(now_ms);
+    if (auto ending = key_moves_.on_tick(!step && !state_.keeper.is_busy())) step = std::move(ending);
     // The report goes first, so that a failure is known by the time of the abort.
-    if (moves_groups || ring.changes_factor() || ring.is_switching())
+    if (moves_groups || ring.changes_factor() || ring.is_switching() || ring.colocation.moves_keys())
         state_.links.send(ControlFrame::step_report, step_reports_.take_outgoing(ring, now_ms));
     if (!step) return;
     step->now_ms = state_.clock.wall_ms();

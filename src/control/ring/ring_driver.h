@@ -11,6 +11,7 @@
 
 #include "base/io/repeated_warning.h"
 #include "control/levels/factor_preparation.h"
+#include "control/levels/key_move_driver.h"
 #include "control/levels/level_switcher.h"
 #include "control/ring/control_state.h"
 #include "control/ring/tombstone_limit.h"
@@ -60,6 +61,7 @@ class RingDriver {
     LevelSwitcher level_switcher_{cluster_, *state_.settings.level_host, step_reports_,
                                   [this](NodeId peer) { return state_.links.version(peer); }};
     FactorPreparation factor_preparation_{cluster_, *state_.settings.level_host, step_reports_};
+    KeyMoveDriver key_moves_{cluster_, step_reports_};
     uint64_t checked_cluster_id_ = 0;  // the ring that was compared with `cluster-linearizable`
     TombstoneLimit tombstone_limit_{cluster_};
     RepeatedWarning tombstones_stay_{state_.clock};

@@ -37,7 +37,8 @@ bool may_be_reached_at(const std::string& shown, const std::string& host) {
 
 /// True if the keys of the node with the first terms can become part of the other's cluster.
 bool keys_can_merge(const AdmissionTerms& comer, const AdmissionTerms& cluster) {
-    return !comer.has_own_keys || (!cluster.has_linearizable_ring && comer.databases == cluster.databases);
+    return !comer.has_own_keys || (!cluster.has_linearizable_ring && comer.databases == cluster.databases &&
+                                   !comer.has_colocated_keys && !cluster.has_colocated_keys);
 }
 
 /// Why swapped databases keep a node out of the ring; empty if they don't.
@@ -47,6 +48,16 @@ std::string obstacle_of_swaps(const AdmissionTerms& terms, uint16_t bus_version,
     if (!terms.has_own_keys || terms.databases == ring.databases) return {};
     return "SWAPDB has numbered the cluster's databases differently from those of its own keys. Start it "
            "with an empty directory, and import the keys";
+}
+
+/// Why co-location keeps a node out of the ring; empty if it doesn't.
+std::string obstacle_of_colocation(const AdmissionTerms& terms, uint16_t bus_version, const RingState& ring) {
+    if (ring.has_used_colocation() && bus_version < kBusVersionColocation)
+        return "it runs a release that doesn't support co-location";
+    if (!terms.has_own_keys || (!terms.has_colocated_keys && !ring.colocation.has_rules())) return {};
+    return "co-location rules would hide some of its own keys. Start it with an empty directory and import "
+           "the keys, or "
+           "remove the rules with TORC.RING COLOCATE";
 }
 
 /// Says what forbids this kind of step, a join or a replacement; empty if nothing does.
@@ -277,6 +288,7 @@ std::string RingJoiner::obstacle_to_admission(NodeId joiner, const AdmissionTerm
         return "it runs a release that doesn't support linearizable keys";
     std::string obstacle = obstacle_to_joining(terms, ring.linearizable);
     if (obstacle.empty()) obstacle = obstacle_of_swaps(terms, version, ring);
+    if (obstacle.empty()) obstacle = obstacle_of_colocation(terms, version, ring);
     if (obstacle.empty()) obstacle = obstacle_to_moving(cluster_, state_.now_ms());
     return obstacle;
 }
@@ -321,6 +333,7 @@ AdmissionTerms RingJoiner::terms_for(NodeId peer) const {
     terms.has_own_keys =
         (state_.ring().cluster_id != 0 || !was_member) && std::ranges::any_of(cluster_.cells, has_keys);
     terms.databases = state_.keeper.numbering();
+    terms.has_colocated_keys = state_.ring().colocation.has_rules();
     terms.has_linearizable_ring = !state_.ring().linearizable.empty();
     for (const auto& [prefix, factor] : cluster_.placement.factors()) terms.factor_prefixes.push_back(prefix);
     return terms;

@@ -13,7 +13,8 @@ constexpr int64_t kRingSyncTimeoutMs = 1000;
 bool may_be_used_unsynced(const RingState& next, const RingState& present) {
     return next.epoch > present.epoch && next.barred == present.barred &&
            next.linearizable == present.linearizable && next.groups_since == present.groups_since &&
-           next.released_ms == present.released_ms && next.databases == present.databases;
+           next.released_ms == present.released_ms && next.databases == present.databases &&
+           next.colocation == present.colocation;
 }
 
 }  // namespace

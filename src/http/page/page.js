@@ -122,11 +122,14 @@ function showWork(ring, members, nodes) {
     if (Number(info.unsettled_shards))
       lines.push(`${node.client} is catching up with the other replicas on ${info.unsettled_shards} shards.`);
   }
+  if (nodes.some(({ info }) => Number(info.colocation_moving))) lines.push("Keys are moving to the slots of new co-location rules.");
   if (!lines.length) lines.push("Idle: no shards are moving, no hints are pending, and all replicas matched when last compared.");
   const total = (/** @type {string} */ field) => nodes.reduce((sum, { info }) => sum + Number(info[field] ?? 0), 0);
   if (total("transactions_completed"))
     lines.push(`${count(total("transactions_completed"))} commands on several slots have run as transactions, with ` +
       `${count(total("transaction_retries"))} retries and ${count(total("transaction_lock_waits"))} waits for locks.`);
+  const rules = Math.max(0, ...nodes.map(({ info }) => Number(info.colocation_rules ?? 0)));
+  if (rules) lines.push(`Co-location rules: ${count(rules)}. TORC.RING COLOCATE LIST shows them.`);
   place("work-list").replaceChildren(...lines.map((line) => element("li", {}, line)));
 }
 

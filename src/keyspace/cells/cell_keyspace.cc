@@ -143,6 +143,8 @@ bool CellKeyspace::hidden(const CellView& view) const {
 }
 
 WriteStamp CellKeyspace::stamp(std::string_view old) {
+    if (__builtin_expect(given_stamp.has_value(), 0) && floor_of(old) < given_stamp->stamp)
+        return {given_stamp->actor, ++given_stamp->stamp};
     ClusterCore& cluster = run_.cells->cluster();
     // A floor is older than the horizon, unless clocks were set back: what is born below it has ended.
     if (const Stamp floor = floor_of(old); __builtin_expect(floor != 0, 0))

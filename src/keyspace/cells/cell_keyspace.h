@@ -68,6 +68,7 @@ class CellKeyspace final : public StoreKeyspace {
 
     /// 1 until all members can serve numbered databases.
     unsigned databases() const override;
+    const Colocation* colocation() const override { return &run_.colocation; }
     /// Any DbId is served, since another node may be configured with more databases.
     Keyspace& in_db(unsigned db) override { return database(stored_db(db)); }
     DbId stored_db(unsigned db) const { return run_.databases.stored(static_cast<DbId>(db)); }
@@ -130,6 +131,9 @@ class CellKeyspace final : public StoreKeyspace {
     /// for it like a walker's (unfinished() when it can't be). Throws KeyRefused if the disk fails, or a key
     /// is being switched.
     void flush_shard(ShardId shard, std::optional<DbId> db);
+
+    /// If set, writes get their dots from this actor and the stamps after this one, and not from the node's.
+    std::optional<WriteStamp> given_stamp;
 
   private:
     KeyWalk& walk() const override { return walk_of(0); }

@@ -5,53 +5,61 @@
 
 namespace torc {
 
+inline CellName ClusterDatabase::name_of(std::string_view key) const {
+    return slot_ ? CellName(db_, key, *slot_) : cells_.colocation()->rules.name_of(db_, key);
+}
+
+const Colocation* ClusterDatabase::colocation() const {
+    return cells_.colocation();
+}
+
 std::optional<Value> ClusterDatabase::look(std::string_view key, unsigned traces) {
-    return cells_.look(CellName(db_, key).view(), traces);
+    return cells_.look(name_of(key).view(), traces);
 }
 
 void ClusterDatabase::take(std::string_view key) {
-    cells_.take(CellName(db_, key).view());
+    cells_.take(name_of(key).view());
 }
 
 void ClusterDatabase::put(std::string_view key, ValueType type, std::string_view bytes,
                           int64_t expire_at_ms) {
-    cells_.put(CellName(db_, key).view(), type, bytes, expire_at_ms);
+    cells_.put(name_of(key).view(), type, bytes, expire_at_ms);
 }
 
 void ClusterDatabase::put_incremented(std::string_view key, ValueType type, std::string_view bytes,
                                       int64_t expire_at_ms, std::string_view element) {
-    cells_.put_incremented(CellName(db_, key).view(), type, bytes, expire_at_ms, element);
+    cells_.put_incremented(name_of(key).view(), type, bytes, expire_at_ms, element);
 }
 
 void ClusterDatabase::put_unannounced(std::string_view key, ValueType type, std::string_view bytes,
                                       int64_t expire_at_ms) {
-    cells_.put_unannounced(CellName(db_, key).view(), type, bytes, expire_at_ms);
+    cells_.put_unannounced(name_of(key).view(), type, bytes, expire_at_ms);
 }
 
 std::span<char> ClusterDatabase::edit(std::string_view key) {
-    return cells_.edit(CellName(db_, key).view());
+    return cells_.edit(name_of(key).view());
 }
 
 void ClusterDatabase::add(std::string_view key, int64_t amount, std::string_view result,
                           int64_t expire_at_ms) {
-    cells_.add(CellName(db_, key).view(), amount, result, expire_at_ms);
+    cells_.add(name_of(key).view(), amount, result, expire_at_ms);
 }
 
 void ClusterDatabase::add_decimal(std::string_view key, long double amount, std::string_view result,
                                   int64_t expire_at_ms) {
-    cells_.add_decimal(CellName(db_, key).view(), amount, result, expire_at_ms);
+    cells_.add_decimal(name_of(key).view(), amount, result, expire_at_ms);
 }
 
 bool ClusterDatabase::erase(std::string_view key) {
-    return cells_.erase(CellName(db_, key).view());
+    return cells_.erase(name_of(key).view());
 }
 
 void ClusterDatabase::set_expiry(std::string_view key, int64_t at_ms) {
-    cells_.set_expiry(CellName(db_, key).view(), at_ms);
+    cells_.set_expiry(name_of(key).view(), at_ms);
 }
 
 void ClusterDatabase::add_event(std::string_view key, std::string_view event) {
-    cells_.add_event(CellName(db_, key).view(), event);
+    cells_.add_event(name_of(key).view(), event);
 }
 
 void ClusterDatabase::note_dropped_field(std::string_view name) {
@@ -75,49 +83,49 @@ void ClusterDatabase::note_for_replicas(std::span<const std::string_view> words)
 }
 
 uint64_t ClusterDatabase::idle_seconds(std::string_view key) {
-    return cells_.idle_seconds(CellName(db_, key).view());
+    return cells_.idle_seconds(name_of(key).view());
 }
 
 unsigned ClusterDatabase::frequency(std::string_view key) {
-    return cells_.frequency(CellName(db_, key).view());
+    return cells_.frequency(name_of(key).view());
 }
 
 void ClusterDatabase::set_idle_seconds(std::string_view key, uint64_t seconds) {
-    cells_.set_idle_seconds(CellName(db_, key).view(), seconds);
+    cells_.set_idle_seconds(name_of(key).view(), seconds);
 }
 
 void ClusterDatabase::set_frequency(std::string_view key, unsigned frequency) {
-    cells_.set_frequency(CellName(db_, key).view(), frequency);
+    cells_.set_frequency(name_of(key).view(), frequency);
 }
 
 uint64_t ClusterDatabase::memory_usage(std::string_view key) {
-    return cells_.memory_usage(CellName(db_, key).view());
+    return cells_.memory_usage(name_of(key).view());
 }
 
 Siblings ClusterDatabase::siblings(std::string_view key) {
-    return cells_.siblings(CellName(db_, key).view());
+    return cells_.siblings(name_of(key).view());
 }
 
 bool ClusterDatabase::put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
                                    int64_t expire_at_ms) {
-    return cells_.put_resolved(CellName(db_, key).view(), token, bytes, expire_at_ms);
+    return cells_.put_resolved(name_of(key).view(), token, bytes, expire_at_ms);
 }
 
 bool ClusterDatabase::put_resolved_as(std::string_view key, std::string_view token, ValueType type,
                                       std::string_view bytes, int64_t expire_at_ms) {
-    return cells_.put_resolved_as(CellName(db_, key).view(), token, type, bytes, expire_at_ms);
+    return cells_.put_resolved_as(name_of(key).view(), token, type, bytes, expire_at_ms);
 }
 
 PageSet* ClusterDatabase::pages(std::string_view key, std::string_view record) {
-    return cells_.pages(CellName(db_, key).view(), record);
+    return cells_.pages(name_of(key).view(), record);
 }
 
 void ClusterDatabase::rename(std::string_view from, std::string_view to) {
-    cells_.rename(CellName(db_, from).view(), CellName(db_, to).view());
+    cells_.rename(name_of(from).view(), name_of(to).view());
 }
 
 void ClusterDatabase::copy(std::string_view from, Keyspace& target, std::string_view to) {
-    cells_.copy(CellName(db_, from).view(), target, to);
+    cells_.copy(name_of(from).view(), target, to);
 }
 
 unsigned ClusterDatabase::db() const {

@@ -4,6 +4,7 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include "cluster/wire/cell_name.h"
 #include "commands/keyspace.h"
 #include "commands/large_values.h"
 
@@ -13,7 +14,9 @@ class CellKeyspace;
 
 class ClusterDatabase final : public Keyspace, public LargeValues {
   public:
-    ClusterDatabase(CellKeyspace& cells, DbId db) : cells_(cells), db_(db) {}
+    /// Given a slot, it stores all keys there, whatever the co-location rules say.
+    ClusterDatabase(CellKeyspace& cells, DbId db, std::optional<SlotId> slot = std::nullopt)
+        : cells_(cells), db_(db), slot_(slot) {}
 
     LargeValues* large_values() override { return this; }
     std::optional<Value> look(std::string_view key, unsigned traces) override;
@@ -54,6 +57,7 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
 
     unsigned db() const override;
     unsigned databases() const override;
+    const Colocation* colocation() const override;
     Keyspace& in_db(unsigned db) override;
     uint64_t size() const override;
     uint64_t expires() const override;
@@ -68,8 +72,11 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     std::optional<Result<void>> move_to_tables() override;
 
   private:
+    CellName name_of(std::string_view key) const;
+
     CellKeyspace& cells_;
     const DbId db_;  // as in cell names
+    const std::optional<SlotId> slot_;
 };
 
 }  // namespace torc

@@ -234,7 +234,7 @@ constexpr CommandSpec kForgetCommand{"forget", -3, kWrite | kQuiet, 0, kPairs, f
 constexpr CommandSpec kRelogCommand{"relog", -2, kWrite | kQuiet, 0, kChanges, relog};
 
 bool is_replicated(const CommandSpec& spec) {
-    return (spec.flags & (kInternal | kTransactionStep)) != kInternal || &spec == &kFlushShardCommand || &spec == &kExpireCommand ||
+    return !is_housekeeping(spec) || &spec == &kFlushShardCommand || &spec == &kExpireCommand ||
            &spec == &kEvictCommand || &spec == &kTrimCommand || &spec == &kRemoveFieldsCommand;
 }
 

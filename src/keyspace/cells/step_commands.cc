@@ -26,6 +26,19 @@ void ping(Call& call) {
     call.reply.raw(cells_of(call).cluster().transactions->running.ping(number) ? "+1" : "+0");
 }
 
+void sync(Call& call) {
+    Store& store = cells_of(call).store();
+    const Lsn lsn = store.log().last_lsn();
+    if (!store.log_enabled() || store.log().synced_lsn() >= lsn) return call.reply.ok();
+    Block& block = call.client.block;
+    block.kind = Block::Kind::synced;
+    block.lsn = call.client.last_write_lsn = lsn;
+    block.deadline_ms = call.now_ms + kMaxLogSyncMs;
+    block.finish = [](Call& later, bool has_timed_out) {
+        has_timed_out ? later.reply.error("ERR the log is not synced yet") : later.reply.ok();
+    };
+}
+
 /// The executor publishes the events of the transaction's own commands.
 void expiry_events(const KeyEvents& events) {
     for (const KeyChange& change : events.changes())
@@ -52,6 +65,8 @@ constexpr CommandSpec kResolve = with_events(
 const CommandSpec kPingAttemptCommand = {"torc.step.ping",      2, kInternal | kLoading, 0, {},
                                          step_commands_cc::ping};
 
+const CommandSpec kSyncLogCommand = {"torc.step.sync", 1, kInternal, 0, {}, step_commands_cc::sync};
+
 const CommandSpec& command_of_step(StepKind kind) {
     if (kind == StepKind::read || kind == StepKind::end_wait) return step_commands_cc::kRead;
     if (kind == StepKind::validate) return step_commands_cc::kValidate;
@@ -61,8 +76,8 @@ const CommandSpec& command_of_step(StepKind kind) {
 const CommandSpec* find_step_command(std::string_view name) {
     namespace rows = step_commands_cc;
     if (!name.starts_with("torc.step.")) return nullptr;
-    for (const CommandSpec* const spec :
-         {&rows::kChange, &rows::kRead, &rows::kValidate, &rows::kResolve, &kPingAttemptCommand})
+    for (const CommandSpec* const spec : {&rows::kChange, &rows::kRead, &rows::kValidate, &rows::kResolve,
+                                          &kPingAttemptCommand, &kSyncLogCommand})
         if (spec->name == name) return spec;
     return nullptr;
 }

@@ -25,8 +25,8 @@ class SwapState {
     /// While the members are finishing the commands that they began before a swap: the swap's epoch. Else 0.
     std::atomic<uint64_t> draining_epoch{0};
 
-    /// Keeps the ring that has completed a swap for the retained log, whose thread may be busy for a while.
-    /// Beyond kMaxAdopted the oldest is dropped.
+    /// Keeps a ring that has changed the names of cells for the retained log, whose thread may be busy for a
+    /// while. Beyond kMaxAdopted the oldest is dropped.
     void note_adopted(int64_t at_ms, const RingState& ring) {
         const std::lock_guard guard(mutex_);
         adopted_.push_back({at_ms, ring});

@@ -10,6 +10,8 @@
 #include <mutex>
 #include <set>
 
+#include "keyspace/cluster_state/key_move_board.h"
+#include "transaction/sampler.h"
 #include "transaction/step.h"
 
 namespace torc {
@@ -112,7 +114,8 @@ class LapsedLocks {
 
 /// For INFO. All but `running` are sums over the node's life.
 struct TransactionCounters {
-    std::atomic<uint64_t> running{0}, committed{0}, failed{0}, retries{0}, lock_waits{0}, recovered{0};
+    std::atomic<uint64_t> running{0}, committed{0}, failed{0}, retries{0}, lock_waits{0}, recovered{0},
+        moved_keys{0};
 };
 
 struct TransactionState {
@@ -124,6 +127,8 @@ struct TransactionState {
     RunningAttempts running;
     LapsedLocks lapsed;
     TransactionCounters counters;
+    TransactionSampler sampler;
+    KeyMoveBoard key_moves;
 };
 
 }  // namespace torc

@@ -77,7 +77,8 @@ bool FetchedData::add(const ShardStep& step, StepReply reply) {
             return false;
     }
     for (size_t i = 0; i < step.listings.size(); ++i) {
-        for (const KeyInListing& listed : reply.listings[i].keys) bytes_ += sizeof listed + listed.key.size();
+        for (const KeyInListing& listed : reply.listings[i].keys)
+            bytes_ += sizeof listed + listed.name.size();
         listings_.try_emplace({step.shard, step.listings[i]}, std::move(reply.listings[i]));
     }
     return true;

@@ -5,10 +5,12 @@
 #include "commands/acl/access_rules.h"
 #include "commands/command_table.h"
 #include "commands/keys/collection_payload.h"
-#include "commands/large_values.h"
 #include "engine/format/pages.h"
 #include "keyspace/key_refused.h"
 #include "keyspace/page_overlay.h"
+#include "repl/cell/cell.h"
+#include "types/json/json_document.h"
+#include "types/large_string.h"
 
 namespace torc {
 namespace {
@@ -46,20 +48,17 @@ class RestatingFeed final : public ReplicaFeed {
         const CommandSpec* const spec = row_of_change(words);
         const auto key = spec != nullptr ? only_key_of(*spec, words) : std::nullopt;
         if (!key) return send_values();
-        Workspace::Key& entry = entry_of(static_cast<DbId>(ran().keys.db()), *key);
+        Workspace::Key& entry = workspace_.key(static_cast<DbId>(ran().keys.db()), *key);
         if (!entry.is_replaced) append_key_command(workspace_, entry, words);
     }
     void send_to_torc(Args words) override { send_words(words); }
     void send_field_expiry(std::initializer_list<std::string_view> words) override { send(words); }
     void send_values() override {
-        for (const KeyChange* const change : changes_) entry_of(change->db, change->key).is_replaced = true;
+        for (const KeyChange* const change : changes_)
+            workspace_.key(change->db, change->key).is_replaced = true;
     }
 
   private:
-    Workspace::Key& entry_of(DbId db, std::string_view key) {
-        return workspace_.key(workspace_.terms().ring.state().databases.name_of(db, key).view());
-    }
-
     Workspace& workspace_;
     std::vector<const KeyChange*> changes_;
 };
@@ -69,19 +68,45 @@ void restate_as_value(Workspace& workspace, std::string_view name, Workspace::Ke
     const auto send = [&](std::initializer_list<std::string_view> words) {
         append_key_command(workspace, entry, {words.begin(), words.size()});
     };
-    const auto [db, key] = workspace.terms().ring.state().databases.key_of(name);
-    Keyspace& keys = workspace.database(db);
-    const std::optional<Value> value = keys.peek(key);
-    if (!value) return send({"del", key});
-    const bool expires = value->expire_at_ms != kNoExpiry;
+    const std::string_view key = split_cell_name(name).key;
+    std::optional<Value> value = entry.value;
+    const bool expires = value && value->expire_at_ms != kNoExpiry;
+    if (!value || (expires && value->expire_at_ms <= workspace.terms().now_ms)) return send({"del", key});
+    const auto owner = page_owner(value->type, value->bytes);
+    PageSet* const pages = owner ? &workspace.pages(owner->collection) : nullptr;
+    std::string whole;
+    if (pages != nullptr && value->type == kLargeString) {
+        const LargeString text(*pages, value->bytes);
+        whole = text.copy(0, text.size());
+        value = Value{ValueType::string, whole, value->expire_at_ms};
+    }
     const std::string at_ms = expires ? std::to_string(value->expire_at_ms) : "0";
     if (value->type == ValueType::string)
         return expires ? send({"set", key, value->bytes, "pxat", at_ms}) : send({"set", key, value->bytes});
-    PageSet* const pages = named_pages(keys, key, value->bytes);
     send({"del", key});  // RESTORE would refuse to replace a key that MIGRATE is moving
     send({"restore", key, at_ms, dump_value(*value, pages, workspace.terms().now_ms, false), "absttl"});
 } catch (const PageIsDamaged&) {
     workspace.refusal = kUnreadableKey;
+}
+
+/// Each sibling is written without having seen the others, and the winner last.
+void restate_siblings(Workspace& workspace, std::string_view key, const CellView& cell,
+                      Workspace::Key& entry) {
+    const auto send = [&](std::initializer_list<std::string_view> words) {
+        append_key_command(workspace, entry, {words.begin(), words.size()});
+    };
+    const std::vector<std::string> values = cell.values();
+    const std::vector<ValueType> types = cell.value_types();
+    const bool is_json = cell.type() == ValueType::json;
+    for (size_t i = values.size(); i-- > 0;) {
+        if (types[i] != cell.type()) continue;
+        const std::string text = is_json ? text_of_stored_json(values[i]) : values[i];
+        is_json&& entry.commands.empty() ? send({"json.set", key, "$", text})
+                                         : send({"torc.set", key, text, "context", kEmptyContext});
+    }
+    if (cell.key_expire_at_ms() != kNoExpiry)
+        send({"pexpireat", key, std::to_string(cell.key_expire_at_ms())});
+    entry.is_changed = true;
 }
 
 void want_replaced_values(Workspace& workspace) {
@@ -108,6 +133,21 @@ void restate_command(Workspace& workspace, const CommandThatRan& ran) {
     if ((ran.spec.flags & (kOtherDb | kTakesPayload)) != 0) return feed.send_values();
     const std::string name = full_command_name(ran.spec);  // the client may know it by another
     feed.send_with_rest({std::string_view(name).substr(0, name.find('|'))}, 1);
+}
+
+bool restate_move(Workspace& workspace, std::string_view from, std::string_view to) {
+    Workspace::Key& source = workspace.key(from);
+    Workspace::Key& target = workspace.key(to);
+    if (!source.existed) return false;
+    if (source.value && !target.existed) {
+        const CellView cell = CellView::of_valid(source.base->cell);
+        if (cell.siblings() > 1 && (cell.type() == ValueType::string || cell.type() == ValueType::json))
+            restate_siblings(workspace, split_cell_name(to).key, cell, target);
+        else
+            target.replace(source.value);
+    }
+    source.replace(std::nullopt);
+    return true;
 }
 
 CommitRecord changes_of(Workspace& workspace, bool wakes) {

@@ -15,6 +15,10 @@ namespace torc {
 /// Adds the command that has just run to the changes of its keys. It may throw PageIsCold.
 void restate_command(Workspace& workspace, const CommandThatRan& ran);
 
+/// Moves a key from one of its cell names to another. If both have a value, that of `to` stays. Returns false
+/// if `from` has none.
+bool restate_move(Workspace& workspace, std::string_view from, std::string_view to);
+
 /// The result is void if this leaves the workspace incomplete. Without `wakes`, the changes serve no blocked
 /// client.
 CommitRecord changes_of(Workspace& workspace, bool wakes);

@@ -53,6 +53,18 @@ Workspace::Key& Workspace::key(std::string_view name) {
     return key;
 }
 
+Workspace::Key& Workspace::key(DbId shown_db, std::string_view client_key) {
+    const RingState& ring = terms_.ring.state();
+    Key& usual = key(ring.name_of(shown_db, client_key).view());
+    const std::optional<SlotId> other_slot = ring.colocation.other_slot_of(client_key);
+    if (!other_slot) return usual;
+    Key& other = key(CellName(ring.databases.stored(shown_db), client_key, *other_slot).view());
+    if (!usual.existed || !other.existed) return other.existed ? other : usual;
+    // A leaderless write that was in doubt has come back under the earlier name, after the key has moved.
+    (ring.announces_rules() ? usual : other).replace(std::nullopt);
+    return ring.announces_rules() ? other : usual;
+}
+
 void Workspace::load(const std::string& name, Key& key) {
     // Most undeclared keys are new. A script that keeps missing keys is in a loop over similar ones, and may
     // fail on a nil.
@@ -83,8 +95,7 @@ void Workspace::erase_listed(std::string_view name) {
     const auto [place, is_new] = keys_[shard_of(key_slot(name))].try_emplace(std::string(name));
     Key& key = place->second;
     key.existed |= is_new;
-    key.value.reset();
-    key.is_changed = key.is_replaced = true;
+    key.replace(std::nullopt);
 }
 
 std::vector<std::string> Workspace::key_names() const {

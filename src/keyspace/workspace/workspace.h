@@ -42,6 +42,11 @@ class Workspace {
         bool is_changed = false;
         bool is_replaced = false;  // its final value stands for all changes
         std::string commands;      // otherwise these repeat them (key_changes.h)
+
+        void replace(std::optional<Value> next) {
+            value = next;
+            is_changed = is_replaced = true;
+        }
     };
 
     /// Changes to keys are noted in `news`, whether or not anybody listens.
@@ -57,6 +62,9 @@ class Workspace {
 
     /// Throws KeyRefused for a key of the other level.
     Key& key(std::string_view name);
+    /// The same for a database and key as clients name them. For a moving key, it is the cell that has the
+    /// value.
+    Key& key(DbId shown_db, std::string_view client_key);
     /// For a key that a listing has shown, which needn't be fetched to be deleted.
     void erase_listed(std::string_view name);
     /// The key will look absent if it has another type. The run must not have looked at it yet.

@@ -29,7 +29,7 @@ WorkspaceDatabase::WorkspaceDatabase(Workspace& workspace, DbId shown_db)
       stored_db_(workspace.terms().ring.state().databases.stored(shown_db)) {}
 
 Workspace::Key& WorkspaceDatabase::entry_of(std::string_view key) {
-    Workspace::Key& entry = workspace_.key(CellName(stored_db_, key).view());
+    Workspace::Key& entry = workspace_.key(shown_db_, key);
     if (entry.value && entry.value->expire_at_ms != kNoExpiry &&
         entry.value->expire_at_ms <= workspace_.terms().now_ms)
         entry.value.reset();
@@ -168,7 +168,7 @@ uint64_t WorkspaceDatabase::size() const {
     return static_cast<uint64_t>(std::max<int64_t>(count, 0));
 }
 
-/// Returns false if the shard's listing has yet to be fetched.
+/// Visits cell names. Returns false if the shard's listing has yet to be fetched.
 bool WorkspaceDatabase::visit_shard(ShardId shard, const Visit& visit) {
     FetchedData& fetched = workspace_.fetched();
     const ListingRequest request{stored_db_, std::string(pattern_.empty() ? "*" : pattern_)};
@@ -182,10 +182,10 @@ bool WorkspaceDatabase::visit_shard(ShardId shard, const Visit& visit) {
     }
     const auto& known = workspace_.keys()[shard];
     for (const KeyInListing& listed : listing->keys)
-        if (!known.contains(CellName(stored_db_, listed.key).view())) visit(listed.key, listed.type);
+        if (!known.contains(listed.name)) visit(listed.name, listed.type);
     for (const auto& [name, key] : known)
-        if (const DatabaseKey split = split_cell_name(name); key.value && split.db == stored_db_)
-            visit(split.key, type_for_clients(key.value->type));
+        if (key.value && split_cell_name(name).db == stored_db_)
+            visit(name, type_for_clients(key.value->type));
     return true;
 }
 
@@ -193,9 +193,9 @@ uint64_t WorkspaceDatabase::scan(uint64_t cursor, const Visit& visit) {
     if (cursor >= ScanCursor::kLimit) return 0;
     const SlotId first = ScanCursor::decode(cursor).slot;
     bool has_visited = false;
-    const auto visit_from_first = [&](std::string_view key, ValueType type) {
+    const auto visit_from_first = [&](std::string_view name, ValueType type) {
         has_visited = true;
-        if (key_slot(key) >= first) visit(key, type);
+        if (key_slot(name) >= first) visit(split_cell_name(name).key, type);
     };
     for (ShardId shard = shard_of(first); shard < kShards; ++shard) {
         if (has_visited) return uint64_t{shard} * kSlotsPerShard;
@@ -205,16 +205,16 @@ uint64_t WorkspaceDatabase::scan(uint64_t cursor, const Visit& visit) {
 }
 
 void WorkspaceDatabase::scan_slot(SlotId slot, size_t max_keys, const Visit& visit) {
-    visit_shard(shard_of(slot), [&](std::string_view key, ValueType type) {
-        if (max_keys == 0 || key_slot(key) != slot) return;
+    visit_shard(shard_of(slot), [&](std::string_view name, ValueType type) {
+        if (max_keys == 0 || key_slot(name) != slot) return;
         --max_keys;
-        visit(key, type);
+        visit(split_cell_name(name).key, type);
     });
 }
 
 std::optional<std::string_view> WorkspaceDatabase::random_key() {
     std::vector<std::string_view> keys;
-    const auto add = [&](std::string_view key, ValueType) { keys.push_back(key); };
+    const auto add = [&](std::string_view name, ValueType) { keys.push_back(split_cell_name(name).key); };
     const uint64_t first = thread_rng().below(kShards);
     for (unsigned step = 0; step < kShards && keys.empty(); ++step)
         if (!visit_shard(static_cast<ShardId>((first + step) % kShards), add)) break;
@@ -225,12 +225,12 @@ void WorkspaceDatabase::flush(bool /*lazily*/) {
     const RingTable& ring = workspace_.terms().ring;
     if (has_linearizable_cells(ring) && !has_only_linearizable_cells(ring))
         throw KeyRefused{kKeyOfOtherLevel};
-    std::vector<std::string_view> keys;
+    std::vector<std::string_view> names;
     pattern_ = "*";
     for (ShardId shard = 0; shard < kShards; ++shard)
-        if (!visit_shard(shard, [&](std::string_view key, ValueType) { keys.push_back(key); })) break;
+        if (!visit_shard(shard, [&](std::string_view name, ValueType) { names.push_back(name); })) break;
     pattern_ = {};
-    for (const std::string_view key : keys) workspace_.erase_listed(CellName(stored_db_, key).view());
+    for (const std::string_view name : names) workspace_.erase_listed(name);
 }
 
 void WorkspaceDatabase::swap(unsigned /*a*/, unsigned /*b*/) {

@@ -45,6 +45,7 @@ class WorkspaceDatabase final : public Keyspace, public LargeValues {
 
     unsigned db() const override { return shown_db_; }
     unsigned databases() const override { return workspace_.terms().databases; }
+    const Colocation* colocation() const override { return &workspace_.terms().ring.state().colocation; }
     Keyspace& in_db(unsigned db) override { return workspace_.database(db); }
     uint64_t size() const override;
     uint64_t expires() const override { return 0; }

@@ -42,7 +42,9 @@ void HandoverGate::advance() {
         if (next_version_ == seen_version_) {
             next_version_ = topology.version;
             next_since_ns_ = clock_.now_ns();
+            earlier_marks_.emplace_back(std::exchange(split_command_mark_, std::make_shared<bool>()));
         }
+        std::erase_if(earlier_marks_, [](const std::weak_ptr<void>& mark) { return mark.expired(); });
         if (!has_finished()) break;
         seen_version_ = next_version_;
         cluster_.worker_sees(this, seen_version_);
@@ -52,7 +54,9 @@ void HandoverGate::advance() {
 
 bool HandoverGate::has_finished() const {
     if (ops_.any_delays_handover(next_since_ns_) || has_other_work_()) return false;
-    if (plans_.ring().state().next_swap && split_command_mark_.use_count() > 1) return false;
+    const RingState& ring = plans_.ring().state();
+    if ((ring.next_swap || ring.colocation.is_changing()) && !earlier_marks_.empty()) return false;
+    if (ring.next_swap && split_command_mark_.use_count() > 1) return false;
     return plans_.topology().handover != HandoverStage::closing ||
            (!ops_.any_delays_handover(INT64_MAX) && std::ranges::none_of(clients_, is_owed_a_reply));
 }

@@ -37,7 +37,7 @@ class HandoverGate {
     /// Tells the node that this worker no longer acts on any topology.
     void stop() { cluster_.worker_gone(this); }
     /// A command that runs in parts keeps a copy until its last part has ended, even if its client has left.
-    /// No databases are swapped meanwhile.
+    /// No databases are swapped meanwhile, and no keys begin to move.
     const std::shared_ptr<void>& split_command_mark() const { return split_command_mark_; }
     /// True if a command on data must wait for the ring's swap. Forwarded commands run until all members are
     /// quiet. A later one may come from a node that has the new numbers already.
@@ -61,7 +61,8 @@ class HandoverGate {
     const std::vector<ClientCore*>& clients_;
     PausedClients& paused_;
 
-    const std::shared_ptr<void> split_command_mark_ = std::make_shared<bool>();
+    std::shared_ptr<void> split_command_mark_ = std::make_shared<bool>();
+    std::vector<std::weak_ptr<void>> earlier_marks_;  // of the commands from before `next_since_ns_`
     uint64_t seen_version_;
     uint64_t next_version_;      // to be reported when the work up to `next_since_ns_` has finished
     int64_t next_since_ns_ = 0;  // monotonic

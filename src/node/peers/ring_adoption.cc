@@ -17,7 +17,9 @@ namespace {
 
 /// Commands on linearizable keys need no call, because each new ring ends their leader's term.
 void reroute_waits_in(WorkerCore& worker, const ShardSet& lost) {
-    const auto is_lost = [&](const std::string& key) { return lost[shard_of(key_slot(key))]; };
+    const auto is_lost = [&](const std::string& key) {
+        return lost[worker.run.shard_of_key(key)] || worker.run.colocation.is_moving(key);
+    };
     std::vector<KeyWait*> waits;
     for (const ClientCore* const client : worker.clients)
         if (client->key_wait != nullptr && !client->cluster.entry.is_set() &&
@@ -25,6 +27,16 @@ void reroute_waits_in(WorkerCore& worker, const ShardSet& lost) {
             waits.push_back(client->key_wait.get());
     std::ranges::sort(waits, {}, &KeyWait::ticket);
     for (KeyWait* const wait : waits) worker.node.key_waits.call(*wait);
+}
+
+void fail_watches_of_moving_keys(WorkerCore& worker) {
+    const auto is_moving = [&](const WatchState::Key& key) {
+        return worker.run.colocation.is_moving(key.name);
+    };
+    for (const ClientCore* const client : worker.clients)
+        if (WatchState* const watch = client->state->watch.get();
+            watch != nullptr && std::ranges::any_of(watch->keys, is_moving))
+            watch->dirty = true;
 }
 
 /// Their reservations make the waiters run in order, and before the commands that the swap has paused. So
@@ -55,6 +67,8 @@ void renumber_databases(WorkerCore& worker, const RingTable& ring) {
 }  // namespace
 
 void adopt_ring(WorkerCore& worker, const RingTable& before, const RingTable& after) {
+    worker.run.colocation = after.state().colocation;
+    if (worker.run.colocation.is_changing()) fail_watches_of_moving_keys(worker);
     if (worker.run.databases != after.state().databases) renumber_databases(worker, after);
     if (const auto& swap = after.state().next_swap) prepare_watches_for_swap(worker, *swap);
     const NodeId self = worker.node.cluster->self;

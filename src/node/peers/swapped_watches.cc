@@ -17,7 +17,7 @@ enum class CellPresence : uint8_t { absent, expired, may_exist };
 /// The key's shard must be locked.
 CellPresence presence_of(WorkerCore& worker, DbId table_db, std::string_view key) {
     Store& store = worker.run.store;
-    const CellName name(table_db, key);
+    const CellName name = worker.run.colocation.rules.name_of(table_db, key);
     const Lookup found = store.lookup(0, make_key_ref(name.view(), store.hash_seed()));
     if (found.state == Lookup::State::cold) return CellPresence::may_exist;
     if (found.state != Lookup::State::resident) return CellPresence::absent;
@@ -29,7 +29,7 @@ CellPresence presence_of(WorkerCore& worker, DbId table_db, std::string_view key
 
 void watch_too_if_absent(WorkerCore& worker, const std::shared_ptr<WatchState>& watch, WatchState::Key& key,
                          DbId other_db) {
-    const ShardId shard = shard_of(key_slot(key.name));
+    const ShardId shard = worker.run.shard_of_key(key.name);
     if (!worker.locks.try_take_one(shard)) return;
     const CellPresence here = presence_of(worker, key.table_db, key.name);
     const CellPresence there = presence_of(worker, other_db, key.name);

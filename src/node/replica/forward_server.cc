@@ -26,6 +26,11 @@ std::string_view first_key(const ForwardMessage& message) {
     return {};
 }
 
+ShardId stored_shard_of(const RingTable& ring, const KeyRef& key) {
+    const ColocationRule* const rule = ring.state().colocation.rules.find(key.bytes);
+    return shard_of(rule != nullptr ? rule->slot : key.slot);
+}
+
 std::optional<ShardId> shard_to_flush(const ForwardMessage& message) {
     if (message.transaction) return std::nullopt;
     const std::vector<std::string_view>& words = message.commands.front();
@@ -91,7 +96,8 @@ BusStatus ForwardServer::admit(const PeerLink& link, const ForwardMessage& messa
     if (!peers_.cluster.gathered() || !peers_.plans.has_usable_peer()) return BusStatus::later;
     // A transaction that watches here ends here, even if its keys have another coordinator by now.
     if (const std::string_view key = first_key(message); !key.empty() && !message.watches) {
-        const ShardPlan& plan = peers_.plans.plan(hash_key(peers_.local.store(), key, hashed).shard());
+        const ShardPlan& plan = peers_.plans.plan(
+            stored_shard_of(peers_.plans.ring(), hash_key(peers_.local.store(), key, hashed)));
         if (!plan.self_owns() && plan.usable_owners() != 0) return BusStatus::elsewhere;
         // Two nodes that claim a shard at once each hand it to the other. The earlier owner coordinates.
         if (message.relayed && plan.ceded_to_earlier(link.peer)) return BusStatus::elsewhere;
@@ -124,7 +130,8 @@ BusExecutor::Sink ForwardServer::reply_sink(LinkNumber link, const ForwardMessag
                             : SpecCache::of_this_thread().find(message.commands.front().front()).spec;
     // A script's error doesn't prove that nothing was changed.
     const bool is_plain = spec != nullptr && !spec->keys.empty() && !runs_script(*spec);
-    return [this, link, op = message.op, is_plain, shard = hashed.shard()](std::string_view reply) {
+    return [this, link, op = message.op, is_plain,
+            shard = stored_shard_of(peers_.plans.ring(), hashed)](std::string_view reply) {
         // A command that was relayed here can't be relayed again.
         if (is_plain && is_disk_error(reply) && peers_.plans.plan(shard).self_yields())
             answer(link, op, BusStatus::elsewhere);

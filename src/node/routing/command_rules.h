@@ -45,8 +45,7 @@ class CommandRules {
     void for_each_cell_name(const RouteInput& in, Visit visit) const {
         if ((in.spec().flags & kTransactionStep) != 0) return for_each_key(in, visit);
         for (const DbId db : databases_of(worker_, *in.client.state, in.spec(), in.args))
-            for_each_key(in,
-                         [&](std::string_view key) { visit(worker_.run.databases.name_of(db, key).view()); });
+            for_each_key(in, [&](std::string_view key) { visit(worker_.run.name_of(db, key).view()); });
     }
     template <class Visit>
     void for_each_key(const RouteInput& in, Visit visit) const {
@@ -59,6 +58,10 @@ class CommandRules {
             visit(in.args[static_cast<size_t>(key.index)]);
     }
 
+    /// The slot of one of the command's keys. Those of internal commands are cell names.
+    SlotId slot_of(const RouteInput& in, std::string_view key) const {
+        return (in.spec().flags & kInternal) != 0 ? key_slot(key) : worker_.run.slot_of(key);
+    }
     /// Empty if the command has no keys or is malformed. The result is valid until the next call.
     std::span<const KeyPosition> key_positions(const CommandSpec& spec, Args args) const;
     /// The keys of the queued commands, and the keys that are watched on this node.

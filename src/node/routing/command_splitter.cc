@@ -80,7 +80,7 @@ Routed CommandSplitter::split(const RouteInput& in, PartSender* leaders, NameOf 
         part.request.commands.add(words);
         part.request.write = writes;
         part.request.resendable = !writes;
-        part.request.shard = shard_of(key_slot(words[1]));
+        part.request.shard = shard_of(peers_.plans.ring().slot_of(words[1]));
         // A part for a peer follows its first key's coordinator, so that it survives a failover.
         if (name.node == peers_.cluster.self) part.request.node = name.node;
         part.places = std::move(keys);
@@ -92,13 +92,13 @@ Routed CommandSplitter::route_by_keys(const RouteInput& in, PartSender* leaders)
     return split(in, leaders, [&](std::string_view key) {
         const bool is_linearizable =
             leaders != nullptr && peers_.plans.ring().level_of(key) == KeyLevel::linearizable;
-        return PartName{0, key_slot(key), is_linearizable};
+        return PartName{0, peers_.plans.ring().slot_of(key), is_linearizable};
     });
 }
 
 Routed CommandSplitter::route_by_nodes(const RouteInput& in, const NodeOfSlot& node_of) {
     return split(in, nullptr, [&](std::string_view key) {
-        const SlotId slot = key_slot(key);
+        const SlotId slot = peers_.plans.ring().slot_of(key);
         const NodeId node = node_of(slot);
         return node != 0 ? PartName{node} : PartName{0, slot};
     });

@@ -254,6 +254,10 @@ bool ForwardOp::delays_handover(int64_t since_ns) const {
     if (is_handing_over()) return true;
     // A swap of databases waits for pipelines. Parts have no order, and their Gather stands for them.
     if (peers_.plans.ring().state().next_swap && request_.order != 0 && !request_.waits) return true;
+    // No command may still be on its way to a key's earlier slot when the key moves.
+    if (peers_.plans.ring().state().announces_rules() && request_.order != 0 && !request_.waits &&
+        sent_ms_ <= since_ns / 1'000'000)
+        return true;
     // A node that has announced its stop runs the pipelines that it already has, before it steps down.
     const Peer* const peer = peers_.plans.topology().peer(target_);
     return peer != nullptr && peer->is_leaving && !request_.waits && request_.node == 0 &&

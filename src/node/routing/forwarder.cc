@@ -129,9 +129,7 @@ void Forwarder::send(ForwardedRequest&& request) {
     if (__builtin_expect(request.waits, 0) &&
         (drop_if_closing(request) || end_if_unblocked(request) || refuse_if_no_longer_permitted(request)))
         return;
-    // A command that has blocked under one coordinator goes on as a transaction of its client's node.
-    if (__builtin_expect(request.waits, 0) && request.attempts != 0 && blocks_across_slots(request))
-        request.node = peers_.cluster.self;
+    if (__builtin_expect(request.waits, 0) && request.attempts != 0) aim_blocked_command(request);
     if (request.deadline_ms == 0)
         request.deadline_ms = peers_.clock.now_ms() + peers_.clock.request_timeout_ms();
     const NodeId target = request.node != 0 ? request.node : coordinator_of(peers_.plans.plan(request.shard));
@@ -142,14 +140,21 @@ void Forwarder::send(ForwardedRequest&& request) {
         send_to_peer(std::move(request), target);
 }
 
-bool Forwarder::blocks_across_slots(const ForwardedRequest& request) const {
-    if (!peers_.plans.ring().has_transactions()) return false;
+/// The ring may have changed while the command was blocked. If its keys are in several slots or moving by
+/// now, it goes on as a transaction of its client's node.
+void Forwarder::aim_blocked_command(ForwardedRequest& request) const {
+    const RingTable& ring = peers_.plans.ring();
+    if (!ring.has_transactions()) return;
     const std::vector<std::string_view> words = request.commands.views().front();
-    const auto keys = rules_.key_positions(*CommandTable::instance().find(words.front()), words);
-    const auto slot_of = [&](const KeyPosition& key) {
-        return key_slot(words[static_cast<size_t>(key.index)]);
-    };
-    return std::ranges::adjacent_find(keys, std::not_equal_to(), slot_of) != keys.end();
+    std::optional<SlotId> first;
+    for (const KeyPosition& position :
+         rules_.key_positions(*CommandTable::instance().find(words.front()), words)) {
+        const std::string_view key = words[static_cast<size_t>(position.index)];
+        const SlotId slot = ring.slot_of(key);
+        if (!first) first = slot;
+        if (slot != first || ring.state().colocation.is_moving(key)) request.node = peers_.cluster.self;
+    }
+    if (first) request.shard = shard_of(*first);
 }
 
 void Forwarder::send_to_peer(ForwardedRequest&& request, NodeId target) {
@@ -208,6 +213,7 @@ BusExecutor::Sink Forwarder::sink_of_waiting(const std::shared_ptr<ForwardedRequ
         ClientCore* const client = request->client();
         const bool is_relayed = client != nullptr && client->feeder != nullptr;
         if (reply != kCalledReply || is_relayed) return request->done(reply);
+        ++request->attempts;
         if (client != nullptr && !client->port.peer_left()) return send(std::move(*request));
         peers_.runner.end_waits_later(request->session);
     };

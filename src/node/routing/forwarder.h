@@ -71,7 +71,7 @@ class Forwarder {
 
   private:
     void bind_to_client(ClientCore& client, ForwardedRequest& request) const;
-    bool blocks_across_slots(const ForwardedRequest& request) const;
+    void aim_blocked_command(ForwardedRequest& request) const;
     void send_to_peer(ForwardedRequest&& request, NodeId target);
     void run_here(ForwardedRequest&& request);
     BusExecutor::Sink sink_of_waiting(const std::shared_ptr<ForwardedRequest>& request);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/random/rng.h"
+#include "cluster/wire/colocation_rules.h"
 #include "commands/command.h"
 #include "node/local/clients/reply_queue.h"
 
@@ -24,6 +25,8 @@ class Gather : public std::enable_shared_from_this<Gather> {
     /// A part is expected; `places`: where its elements belong. Returns its number. All before the first
     /// part(). The first part of GatherKind::pages has the two slots of combine_scans() as its places.
     size_t expect(std::vector<size_t> places = {});
+    /// GatherKind::pages needs the slots of the keys.
+    void use_rules(ColocationRules rules) { rules_ = std::move(rules); }
     void seed(uint64_t random) { rng_ = Rng(random); }
     /// The whole is an error when the parts' replies are larger than this together.
     void bound(size_t most_bytes) { room_bytes_ = most_bytes; }
@@ -56,6 +59,7 @@ class Gather : public std::enable_shared_from_this<Gather> {
     const ReplyTicket ticket_;
     std::vector<Part> parts_;
     std::shared_ptr<void> mark_;
+    ColocationRules rules_;
     size_t missing_ = 0;
     size_t room_bytes_ = SIZE_MAX;
     bool writes_ = false;

@@ -215,8 +215,9 @@ bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, S
     if (!names_several_keys(rules_, in)) return LocalRead(peers_, in, false).serves(replicas, slot);
     LocalRead read(peers_, in, true);
     bool serves_all = true;
-    rules_.for_each_key(
-        in, [&](std::string_view key) { serves_all = serves_all && read.serves(replicas, key_slot(key)); });
+    rules_.for_each_key(in, [&](std::string_view key) {
+        serves_all = serves_all && read.serves(replicas, rules_.slot_of(in, key));
+    });
     return serves_all;
 }
 
@@ -226,6 +227,11 @@ bool KeyRouter::redirects(const RouteInput& in, SlotId slot, NodeId target, bool
     if ((!write && peers_.plans.ring().owns(peers_.cluster.self, shard_of(slot))) || !in.is_from_client() ||
         in.client.state->user == kPeerUser)  // a connection inside the process can't go elsewhere
         return false;
+    // A client finds a key's node by the key's own slot.
+    bool is_colocated = false;
+    rules_.for_each_key(
+        in, [&](std::string_view key) { is_colocated |= rules_.slot_of(in, key) != key_slot(key); });
+    if (is_colocated) return false;
     // With two ports, only cluster clients are redirected, and only to the node that the slot map names.
     const Topology& topology = peers_.plans.topology();
     if (in.client.state->port_view != PortView::mixed &&

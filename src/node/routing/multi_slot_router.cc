@@ -30,8 +30,8 @@ Routed MultiSlotRouter::route(const RouteInput& in, std::span<const KeyPosition>
     std::vector<SlotUse> uses;
     uses.reserve(keys.size());
     for (const KeyPosition& key : keys)
-        uses.push_back(
-            {key_slot(in.args[static_cast<size_t>(key.index)]), may_write && (key.flags & kKeyRO) == 0});
+        uses.push_back({rules_.slot_of(in, in.args[static_cast<size_t>(key.index)]),
+                        may_write && (key.flags & kKeyRO) == 0});
     const bool write = std::ranges::any_of(uses, &SlotUse::is_written);
     if (write && !in.client.cluster.reads.empty()) return in.wait_for_replies();
     if (!peers_.plans.ring().decides_as_one()) {

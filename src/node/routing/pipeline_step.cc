@@ -37,7 +37,7 @@ std::optional<CommandPath> path_of_keys(const RouteInput& in, const CommandRules
     std::optional<CommandPath> path;
     // The other routers make a command wait if its further keys are elsewhere.
     rules.for_each_key(in, [&](std::string_view key) {
-        if (!path) path = path_of_key(key, key_slot(key), plans, levels);
+        if (!path) path = path_of_key(key, rules.slot_of(in, key), plans, levels);
     });
     if (!path && has_one_coordinator && rules.may_touch_any_key(in)) return path_of_key("", 0, plans, levels);
     return path;
@@ -60,6 +60,8 @@ PipelineStep pipeline_step_of(const RouteInput& in, const CommandRules& rules, S
     }
     const bool has_one_coordinator = plans.ring().decides_as_one();
     step.follows_earlier |= has_one_coordinator;
+    if (step.path && step.path->to != CommandPath::To::coordinator && plans.ring().has_transactions())
+        step.follows_earlier = step.precedes_later = true;
     // WAIT follows the writes on their own paths, and its timeout runs from now.
     if (spec.spread == Spread::wait) step.follows_earlier = false;
     if (!step.path || (!has_one_coordinator && step.path->to == CommandPath::To::coordinator))

@@ -62,7 +62,10 @@ Routed Router::route(const RouteInput& in) {
     if (__builtin_expect(
             (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kCountsKeys | kRunsQueue)) != 0, 0))
         if (const Routed admitted = admit_walks(peers_, in); admitted != Routed::here) return admitted;
-    if (__builtin_expect(!in.command.one_key || spec.spread == Spread::watch, 0))
+    if (__builtin_expect(!in.command.one_key || spec.spread == Spread::watch ||
+                             cross_shard_->wants_single_keys ||
+                             peers_.plans.ring().state().colocation.is_changing(),
+                         0))
         if (const auto routed = cross_shard_->route(in)) return *routed;
     if (__builtin_expect(has_levels, 0))
         if (const auto routed = levels_->route(in)) return *routed;
@@ -215,7 +218,7 @@ Routed Router::route_by_keys(const RouteInput& in) {
                                                                         : Routed::here;
     }
     const auto slot_of = [&](const KeyPosition& key) {
-        return key_slot(in.args[static_cast<size_t>(key.index)]);
+        return rules_.slot_of(in, in.args[static_cast<size_t>(key.index)]);
     };
     const SlotId slot = slot_of(keys.front());
     const bool one_slot =

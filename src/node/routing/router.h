@@ -41,6 +41,9 @@ class CrossShardRouting {
   public:
     virtual ~CrossShardRouting() = default;
     virtual std::optional<Routed> route(const RouteInput& in) = 0;
+
+    /// Otherwise it sees commands with one key only while co-location rules change.
+    bool wants_single_keys = false;
 };
 
 class Router {

@@ -95,7 +95,8 @@ Routed TransactionRouter::route_exec(const RouteInput& in) {
     if (!client.in_multi || client.multi_failed) return Routed::here;
     if (refuses_queue(in)) return Routed::refused;
     std::vector<SlotId> slots;
-    for (const std::string& key : rules_.transaction_keys(client)) slots.push_back(key_slot(key));
+    for (const std::string& key : rules_.transaction_keys(client))
+        slots.push_back(peers_.plans.ring().slot_of(key));
     const bool has_keys = !slots.empty();
     if (!has_keys) {
         const int watched = in.client.cluster.watch.slot;

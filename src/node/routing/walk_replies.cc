@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -27,19 +28,29 @@ uint64_t number_after_label(std::string_view text, std::string_view label) {
     return number;
 }
 
+uint64_t cursor_of_page(const ReplyTree& page) {
+    return static_cast<uint64_t>(page.items[0].number());
+}
+
 }  // namespace
 
-std::string combine_scans(std::span<const std::string_view> replies, uint64_t first_slot, uint64_t end_slot) {
+std::string combine_scans(std::span<const std::string_view> replies, uint64_t first_slot, uint64_t end_slot,
+                          const ColocationRules& rules) {
     std::vector<ReplyTree> pages(replies.size());
     std::ranges::transform(replies, pages.begin(), reply_tree);
     if (std::ranges::any_of(pages, [](const ReplyTree& page) { return page.items.size() != 2; }) ||
-        std::cmp_not_equal(pages.front().items[0].number(), first_slot))
+        cursor_of_page(pages.front()) % ScanCursor::kPlaces != first_slot)
         return std::string(replies.front());
 
-    uint64_t next = end_slot % kSlots, last_slot = end_slot;
+    // A node that has finished its slots returns 0, or the beginning of a further lap.
+    uint64_t next =
+        end_slot == kSlots
+            ? std::ranges::max(std::span(pages).subspan(1) | std::views::transform(cursor_of_page))
+            : cursor_of_page(pages.front()) - first_slot + end_slot;
+    uint64_t last_slot = end_slot;
     for (const ReplyTree& page : std::span(pages).subspan(1)) {
-        const auto cursor = static_cast<uint64_t>(page.items[0].number());
-        if (cursor == 0 || ScanCursor::decode(cursor).slot >= last_slot) continue;
+        const uint64_t cursor = cursor_of_page(page);
+        if (cursor % ScanCursor::kPlaces == 0 || ScanCursor::decode(cursor).slot >= last_slot) continue;
         next = cursor;
         last_slot = ScanCursor::decode(cursor).slot;
     }
@@ -47,7 +58,7 @@ std::string combine_scans(std::span<const std::string_view> replies, uint64_t fi
     std::vector<std::string_view> keys;
     for (const ReplyTree& page : pages)
         for (const ReplyTree& key : page.items[1].items)
-            if (key_slot(key.text) <= last_slot) keys.emplace_back(key.text);
+            if (rules.slot_of(key.text) <= last_slot) keys.emplace_back(key.text);
     Buffer bytes;
     ReplyWriter reply(bytes);
     reply.array(2);

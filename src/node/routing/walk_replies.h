@@ -6,13 +6,15 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include "cluster/wire/colocation_rules.h"
 
 namespace torc {
 
 /// The first reply is that of the cursor's node, whose slots are expected to end at `first_slot`. The others
 /// together have scanned the slots [first_slot, end_slot). The result goes up to the lowest cursor at which a
 /// node has stopped, and leaves out the keys beyond it.
-std::string combine_scans(std::span<const std::string_view> replies, uint64_t first_slot, uint64_t end_slot);
+std::string combine_scans(std::span<const std::string_view> replies, uint64_t first_slot, uint64_t end_slot,
+                          const ColocationRules& rules);
 
 /// The first reply is this node's INFO. Its keyspace section is replaced by the sum of those in the others.
 std::string combine_key_counts(std::span<const std::string_view> replies);

@@ -35,22 +35,31 @@ BlockedCommand::~BlockedCommand() {
 
 void BlockedCommand::hide_other_types(Workspace& workspace, DbId db) const {
     if (reads_in_group(spec_)) return;
-    const DatabaseNumbers& databases = workspace.terms().ring.state().databases;
+    const RingState& ring = workspace.terms().ring.state();
+    const auto hide = [&](std::string_view name) { workspace.hide_unless(name, awaited_type(spec_)); };
     for (const KeyPosition& key : parts_.rules.key_positions(spec_, args_))
         if ((key.flags & kKeyInsert) == 0)
-            workspace.hide_unless(databases.name_of(db, args_[static_cast<size_t>(key.index)]).view(),
-                                  awaited_type(spec_));
+            ring.colocation.for_each_name(ring.databases.stored(db), args_[static_cast<size_t>(key.index)],
+                                          hide);
 }
 
 void BlockedCommand::enqueue(std::vector<StepKey> keys, bool is_linearizable,
                              std::function<void(bool)> done) {
     is_called_->store(false);
-    renew_at_ms_ = port_->now_ms() + RemoteWaits::kRenewalMs;
+    // A coordinator calls the waiters of a moving key for only one of its names.
+    constexpr int64_t kMovingKeyPollMs = 100;
+    const Colocation& colocation = parts_.peers.plans.ring().state().colocation;
+    const auto is_moving = [&](const StepKey& key) {
+        return colocation.is_moving(split_cell_name(key.name).key);
+    };
+    renew_at_ms_ =
+        port_->now_ms() + (std::ranges::any_of(keys, is_moving) ? kMovingKeyPollMs : RemoteWaits::kRenewalMs);
     topology_version_ = parts_.peers.plans.topology().version;
     steps_ = steps_by_shard(StepKind::read, std::move(keys));
     for (ShardStep& step : steps_) {
         step.is_linearizable = is_linearizable;
         step.attempt = id_;
+        step.ring_epoch = parts_.peers.plans.ring().epoch();
         step.payload = description_;
     }
     const auto has_all = std::make_shared<bool>(true);

@@ -1,9 +1,10 @@
 #include "node/transactions/cross_shard_router.h"
 
-#include "cluster/wire/slots.h"
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/key_refused.h"
 #include "node/linearizable/leader/linearizable_client.h"
 #include "node/local/dispatch/late_commands.h"
+#include "node/routing/walk_admission.h"
 #include "node/transactions/cross_shard_transaction.h"
 
 namespace torc {
@@ -34,14 +35,45 @@ bool changes_functions_after_script(const ClientState& client) {
 
 std::optional<Routed> CrossShardRouter::route(const RouteInput& in) {
     const CommandSpec& spec = in.spec();
-    if (spec.spread == Spread::by_keys && !parts_.peers.plans.ring().has_levels()) return std::nullopt;
-    if ((spec.keys.empty() && !runs_queued_commands(in)) || spans_keyspace(spec) ||
-        (spec.flags & kPubsub) != 0)
+    if (spans_keyspace(spec))
+        return parts_.peers.plans.ring().state().colocation.moves_keys() ? route_walk_during_move(in)
+                                                                         : std::nullopt;
+    if ((spec.keys.empty() && !runs_queued_commands(in)) || (spec.flags & kPubsub) != 0) return std::nullopt;
+    const std::optional<Routed> routed = route_by_keys(in);
+    if (!routed && wants_single_keys) proposer_.count_ordinary_command(in);
+    return routed;
+}
+
+/// KEYS, DBSIZE and flushes reach the shards at different times, and could miss a key that moves in between.
+/// A transaction doesn't, but locks all keys. So they first wait for a move that can be expected to end.
+std::optional<Routed> CrossShardRouter::route_walk_during_move(const RouteInput& in) {
+    constexpr int64_t kMaxWaitMs = 3000;
+    const CommandSpec& spec = in.spec();
+    PeerLayer& peers = parts_.peers;
+    const bool is_exact_walk =
+        spec.spread == Spread::to_nodes && (spec.flags & kLocksRandom) == 0 && !walks_own_share(peers, in);
+    if (!in.is_from_client() || (!is_exact_walk && !flushes_keys(spec))) return std::nullopt;
+    if (!in.client.replies->empty()) return in.wait_for_replies();
+    const auto is_over = [&peers] { return !peers.plans.ring().state().colocation.moves_keys(); };
+    if (peers.plans.topology().everybody_is_up(peers.cluster.self) &&
+        peers.paused.pause(in.client, PauseReason::ring, is_over, kMaxWaitMs))
+        return Routed::wait;
+    // A transaction locks the keys of only one level.
+    if (has_linearizable_cells(peers.plans.ring()) && !has_only_linearizable_cells(peers.plans.ring()))
+        return in.refuse(kTryAfterMove);
+    return begin_transaction(in, peers.levels.level(in.client, flushes_keys(spec)));
+}
+
+std::optional<Routed> CrossShardRouter::route_by_keys(const RouteInput& in) {
+    const CommandSpec& spec = in.spec();
+    const RingTable& ring = parts_.peers.plans.ring();
+    if (spec.spread == Spread::by_keys && !ring.has_levels() && !ring.state().colocation.is_changing())
         return std::nullopt;
     if (in.client.cluster.request.scripts_cross_slots && parts_.rules.has_scripts(in))
         in.client.cluster.command.needs_all_slots = true;
     // A primary's stream has been split by slot as far as it can be.
-    if (!parts_.are_available() || in.client.state->source_epoch != 0) return route_without_transactions(in);
+    if (!parts_.are_available() || (in.client.state->source_epoch != 0 && !keys_of(in).has_moving))
+        return route_without_transactions(in);
     if (spec.spread == Spread::watch) return route_watch(in);
     const Keys keys = keys_of(in);
     if (!crosses_slots(in, keys)) return std::nullopt;
@@ -54,11 +86,15 @@ std::optional<Routed> CrossShardRouter::route(const RouteInput& in) {
     if (!in.client.replies->empty()) return in.wait_for_replies();
     if (const std::optional<Routed> routed = runs_queue(spec) ? admit_exec(in, keys) : std::nullopt)
         return routed;
-    // It has blocked under one coordinator. From now on its client's node runs it.
+    // It has blocked before the ring has changed. From now on its client's node runs it.
     if (may_wait_for_elements(spec) && in.client.cluster.request.source.link != 0) {
         in.client.reply.raw(kCalledReply);
         return Routed::answered;
     }
+    return begin_transaction(in, level);
+}
+
+Routed CrossShardRouter::begin_transaction(const RouteInput& in, Consistency level) {
     in.client.cluster.command.transaction =
         std::make_shared<CrossShardTransaction>(parts_, in, stronger(level, Consistency::local_quorum));
     return Routed::wait;
@@ -109,13 +145,14 @@ std::optional<Routed> CrossShardRouter::admit_exec(const RouteInput& in, const K
 }
 
 CrossShardRouter::Keys CrossShardRouter::keys_of(const RouteInput& in) const {
-    const LinearizableKeys& linearizable = parts_.peers.plans.ring().state().linearizable;
+    const RingState& ring = parts_.peers.plans.ring().state();
     Keys keys;
     const auto add = [&](std::string_view key) {
-        const SlotId slot = key_slot(key);
+        const SlotId slot = ring.colocation.rules.slot_of(key);
+        keys.has_moving |= ring.colocation.is_moving(key);
         keys.has_one_slot &= keys.slot.value_or(slot) == slot;
         keys.slot = slot;
-        (linearizable.covers(key) ? keys.has_linearizable : keys.has_leaderless) = true;
+        (ring.linearizable.covers(key) ? keys.has_linearizable : keys.has_leaderless) = true;
     };
     parts_.rules.for_each_key(in, add);
     if (const WatchedKeys* const watched =
@@ -127,7 +164,7 @@ CrossShardRouter::Keys CrossShardRouter::keys_of(const RouteInput& in) const {
 }
 
 bool CrossShardRouter::crosses_slots(const RouteInput& in, const Keys& keys) const {
-    if (!keys.has_one_slot || in.client.cluster.command.needs_all_slots) return true;
+    if (!keys.has_one_slot || keys.has_moving || in.client.cluster.command.needs_all_slots) return true;
     if (!parts_.rules.may_touch_any_key(in)) return false;
     // A script that is taken back on another node would run again without the versions of the watched keys.
     // Without a majority that run fails anyway, while one that stays in its slot may succeed.
@@ -141,14 +178,16 @@ bool CrossShardRouter::runs_without_isolation(const RouteInput& in, const Keys& 
                                               Consistency level) const {
     const CommandSpec& spec = in.spec();
     if (runs_queue(spec)) return false;
-    if (keys.has_leaderless && (keys.has_linearizable || spec.spread == Spread::by_keys)) return true;
+    if (keys.has_leaderless && keys.has_linearizable) return true;
+    if (keys.has_moving) return false;
+    if (keys.has_leaderless && spec.spread == Spread::by_keys) return true;
     if (keys.has_linearizable || in.client.cluster.command.needs_all_slots ||
         CommandRules::sorts_across_slots(in) || may_wait_for_elements(spec) || runs_lua(spec))
         return false;
     bool has_quorums = true;
     std::optional<SlotId> written;
     for (const KeyPosition& key : parts_.rules.key_positions(spec, in.args)) {
-        const SlotId slot = key_slot(in.args[static_cast<size_t>(key.index)]);
+        const SlotId slot = parts_.rules.slot_of(in, in.args[static_cast<size_t>(key.index)]);
         has_quorums &= parts_.has_quorum(shard_of(slot), stronger(level, Consistency::local_quorum));
         if (!may_change_data(spec) || (key.flags & kKeyRO) != 0) continue;
         if (std::exchange(written, slot).value_or(slot) != slot) return false;

@@ -5,26 +5,32 @@
 //   - leaderless commands that change at most one slot, at level `one` or while a shard lacks its quorum
 //   - commands on keys of both levels
 //
+// While co-location rules change, any command on a moving key is a transaction too.
+//
 // Thread rule: the worker's thread.
 #pragma once
 
 #include "node/routing/router.h"
-#include "node/transactions/executor_parts.h"
+#include "node/transactions/rule_proposer.h"
 
 namespace torc {
 
 class CrossShardRouter final : public CrossShardRouting {
   public:
-    CrossShardRouter(ExecutorParts& parts, Router& router) : parts_(parts), router_(router) {}
+    CrossShardRouter(ExecutorParts& parts, Router& router, const RuleProposer& proposer)
+        : parts_(parts), router_(router), proposer_(proposer) {}
 
     std::optional<Routed> route(const RouteInput& in) override;
 
   private:
     struct Keys {
         std::optional<SlotId> slot;
-        bool has_one_slot = true, has_leaderless = false, has_linearizable = false;
+        bool has_one_slot = true, has_leaderless = false, has_linearizable = false, has_moving = false;
     };
 
+    std::optional<Routed> route_by_keys(const RouteInput& in);
+    std::optional<Routed> route_walk_during_move(const RouteInput& in);
+    Routed begin_transaction(const RouteInput& in, Consistency level);
     std::optional<Routed> route_without_transactions(const RouteInput& in);
     std::optional<Routed> route_watch(const RouteInput& in);
     std::optional<Routed> admit_exec(const RouteInput& in, const Keys& keys);
@@ -34,6 +40,7 @@ class CrossShardRouter final : public CrossShardRouting {
 
     ExecutorParts& parts_;
     Router& router_;
+    const RuleProposer& proposer_;
 };
 
 }  // namespace torc

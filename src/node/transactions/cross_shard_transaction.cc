@@ -10,6 +10,7 @@
 #include "node/local/core/command_databases.h"
 #include "node/local/dispatch/reserved_keys.h"
 #include "node/local/dispatch/script_retry.h"
+#include "node/transactions/rule_proposer.h"
 #include "node/transactions/transaction_reply.h"
 
 namespace torc {
@@ -105,11 +106,6 @@ void CrossShardTransaction::on_timer() {
         parts_.peers.cluster.loops.note_backlog();
 }
 
-int64_t CrossShardTransaction::patience_ms() const {
-    constexpr int64_t kElectionsMs = 10'000;
-    return try_.is_linearizable.value_or(false) ? kElectionsMs : 2 * parts_.peers.clock.request_timeout_ms();
-}
-
 // ---- an attempt
 
 void CrossShardTransaction::start(Args args) {
@@ -119,13 +115,15 @@ void CrossShardTransaction::start(Args args) {
         client_.cluster.command.transaction = nullptr;
         return client_.handle->wake();
     }
-    const bool is_switching = parts_.peers.plans.ring().state().is_switching();
+    const bool is_switching = parts_.peers.plans.ring().state().pauses_commands();
     if (is_switching || parts_.attempts() >= ExecutorParts::kMaxAttempts) {
         if (port_->now_ms() - began_ms_ > kMaxConflictMs)
             refuse(is_switching ? kKeyIsSwitching
                                 : "TRYAGAIN too many transactions on several slots are running");
         return;
     }
+    if (watched_ != nullptr && !watched_->covers_slots_of(parts_.peers.plans.ring().state().colocation))
+        return finish_with(client_.unblocked_reply(Unblock::timeout));
     const Try earlier = std::exchange(try_, {});
     try_.ring = parts_.peers.plans.topology().ring;
     repeated_.begin_attempt();
@@ -135,6 +133,7 @@ void CrossShardTransaction::start(Args args) {
 
 void CrossShardTransaction::want_first_keys(Args args, const FetchedData& earlier) {
     const DatabaseNumbers& databases = try_.ring->state().databases;
+    const Colocation& colocation = try_.ring->state().colocation;
     const auto want = [&](std::string_view name) {
         (void)try_.fetched.find_or_want(name);
         if (const auto known = earlier.keys().find(name); known != earlier.keys().end())
@@ -142,8 +141,8 @@ void CrossShardTransaction::want_first_keys(Args args, const FetchedData& earlie
     };
     const auto want_declared = [&](const CommandSpec& spec, Args words) {
         for (const KeyPosition& key : parts_.rules.key_positions(spec, words))
-            want(
-                databases.name_of(selected_db(*client_.state), words[static_cast<size_t>(key.index)]).view());
+            colocation.for_each_name(databases.stored(selected_db(*client_.state)),
+                                     words[static_cast<size_t>(key.index)], want);
     };
     if (lock_free_tries_ == 0 && !used_keys_.empty())
         std::ranges::for_each(used_keys_, want);
@@ -154,8 +153,10 @@ void CrossShardTransaction::want_first_keys(Args args, const FetchedData& earlie
         want_declared(*queued.spec, std::vector<std::string_view>(queued.words.begin(), queued.words.end()));
     }
     if (watched_ != nullptr)
-        for (const auto& [key, version] : watched_->versions)
-            try_.fetched.want_unchanged(databases.name_of(key.first, key.second).view(), version);
+        for (const auto& [key, by_slot] : watched_->versions)
+            for (const auto& [slot, version] : by_slot)
+                try_.fetched.want_unchanged(CellName(databases.stored(key.first), key.second, slot).view(),
+                                            version);
     if (!contested_) return;
     for (const StepKey& key : contested_->keys) want(key.name);
     for (const ListingRequest& request : contested_->listings)
@@ -167,11 +168,7 @@ void CrossShardTransaction::fetch() {
         const auto key = try_.fetched.first_wanted_key();
         try_.is_linearizable =
             key ? is_linearizable_cell(*try_.ring, *key) : has_only_linearizable_cells(*try_.ring);
-        RunningAttempts& running = parts_.peers.cluster.transactions->running;
-        const AttemptId id{parts_.peers.cluster.self, running.next_number()};
-        try_.attempt = std::make_shared<TransactionAttempt>(
-            port_, TransactionAttempt::Terms{id, age_, *try_.is_linearizable, patience_ms(),
-                                             running.add(id.number, [mark = parts_.attempt_mark] {})});
+        try_.attempt = parts_.begin_attempt(port_, age_, *try_.is_linearizable);
     }
     std::vector<ShardStep> steps =
         try_.fetched.take_steps(lock_free_tries_ != 0 ? StepKind::read : StepKind::lock);
@@ -199,6 +196,7 @@ void CrossShardTransaction::send_round(std::vector<ShardStep> steps, Phase next)
         if (next == Phase::finished) publish_result(parts_.worker, *result_);
         try_.fetched.wanted() != 0 ? fetch() : enter(next);
     };
+    for (ShardStep& step : steps) step.ring_epoch = try_.ring->epoch();
     enter(Phase::awaiting_steps);
     try_.attempt->fetch(std::move(steps), while_alive(on_fetched), while_alive(on_end));
 }
@@ -233,7 +231,10 @@ bool CrossShardTransaction::run(Args args) {
 
 void CrossShardTransaction::conclude(Args args, CommitRecord record) {
     const RingState& ring = parts_.peers.plans.ring().state();
-    if (ring.next_swap || ring.databases != try_.ring->state().databases) return retry_after_conflict();
+    if (ring.next_swap || ring.databases != try_.ring->state().databases ||
+        ring.colocation != try_.ring->state().colocation)
+        return retry_after_conflict();  // the keys may have other names by now
+    if (!std::exchange(is_sampled_, true)) sample_transaction(parts_, try_.fetched, watched_.get());
     if (!record.empty() && lock_free_tries_ != 0) {
         lock_free_tries_ = 0;
         return enter(Phase::starting);
@@ -311,7 +312,8 @@ void CrossShardTransaction::retry_after_conflict() {
 
 void CrossShardTransaction::retry_after_error(std::string_view error) {
     if (!failing_since_ms_) failing_since_ms_ = port_->now_ms();
-    if (error.starts_with("BUSY") || port_->now_ms() - *failing_since_ms_ >= patience_ms())
+    if (error.starts_with("BUSY") ||
+        port_->now_ms() - *failing_since_ms_ >= parts_.patience_ms(try_.is_linearizable.value_or(false)))
         return refuse(error.empty() || error.starts_with("INDOUBT") ? kShardIsUnavailable : error);
     ++parts_.peers.cluster.transactions->counters.retries;
     port_->after_pause(while_alive([this] { enter(Phase::starting); }));

@@ -77,8 +77,6 @@ class CrossShardTransaction final : public CrossShardCommand,
     bool is_due() const;
     void wake_up();
 
-    int64_t patience_ms() const;
-
     ExecutorParts& parts_;
     ClientCore& client_;
     const CommandSpec& spec_;
@@ -95,6 +93,7 @@ class CrossShardTransaction final : public CrossShardCommand,
     std::vector<std::string> used_keys_;  // of a command that may block, which needs no others
     int64_t began_ms_ = 0;                // monotonic, as is the next
     std::optional<int64_t> failing_since_ms_;
+    bool is_sampled_ = false;
     RepeatedReplies repeated_;
     std::optional<BlockedCommand> blocked_;
 

@@ -4,8 +4,10 @@
 #pragma once
 
 #include "cluster/wire/bus_hello.h"
+#include "keyspace/cluster_state/transaction_state.h"
 #include "node/routing/command_rules.h"
 #include "node/transactions/step_sender.h"
+#include "transaction/attempt.h"
 
 namespace torc {
 
@@ -25,8 +27,25 @@ struct ExecutorParts {
 
     size_t attempts() const { return static_cast<size_t>(attempt_mark.use_count()) - 1; }
 
+    /// The attempt counts as running on this node from now on.
+    std::shared_ptr<TransactionAttempt> begin_attempt(SharedStepPort port, TransactionAge age,
+                                                      bool is_linearizable, bool moves_keys = false) const {
+        RunningAttempts& running = peers.cluster.transactions->running;
+        const AttemptId id{peers.cluster.self, running.next_number()};
+        return std::make_shared<TransactionAttempt>(
+            std::move(port),
+            TransactionAttempt::Terms{id, age, is_linearizable, patience_ms(is_linearizable),
+                                      running.add(id.number, [mark = attempt_mark] {}), moves_keys});
+    }
+    /// The time for which failed steps are tried again.
+    int64_t patience_ms(bool is_linearizable) const {
+        constexpr int64_t kElectionsMs = 10'000;
+        return is_linearizable ? kElectionsMs : 2 * peers.clock.request_timeout_ms();
+    }
+
     /// True if a command on several slots runs as a transaction.
     bool are_available() const {
+        if (peers.plans.ring().state().colocation.is_changing()) return true;
         return peers.plans.ring().has_transactions() && peers.cluster.switch_request.is_allowed() &&
                peers.links.peer_older_than(kBusVersionTransactions) == nullptr;
     }

@@ -33,7 +33,7 @@ void LockSweeper::on_timer() {
         } else if (now_ms >= one.next_check_ms && !std::exchange(one.is_being_checked, true)) {
             sender_.ping(at->first, [this, id = at->first](StepSender::Ping answer) { on_ping(id, answer); });
         }
-        if (one.abandoned_at_ms && !one.attempt.is_linearizable &&
+        if (one.abandoned_at_ms && !one.attempt.is_linearizable && !one.attempt.moves_keys &&
             now_ms - *one.abandoned_at_ms >= kLapseAfterMs)
             lapse(one);
         at = is_gone ? suspects_.erase(at) : std::next(at);
@@ -56,6 +56,7 @@ void LockSweeper::sweep(ShardId shard) {
             for (const AttemptLock& lock : table.locks()) {
                 Suspect& one = suspect(found_[shard].emplace_back(lock.attempt), is_linearizable);
                 one.attempt.primary = lock.primary;
+                one.attempt.moves_keys = lock.moves_keys;
                 one.locked.push_back(shard);
             }
             for (const AttemptId& id : table.leftovers())

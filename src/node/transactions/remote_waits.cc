@@ -30,6 +30,7 @@ class RemoteWaits::Proxy final : public ClientPort, public std::enable_shared_fr
         wait_->spec = &spec;
         wait_->queue = queue;
         wait_->keys = {std::string(awaited.key)};
+        wait_->shards = {shard_of(key_slot(name_.second))};
         wait_->db = awaited.db;
         wait_->handle = handle_;
         if (called != nullptr) {

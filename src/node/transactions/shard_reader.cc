@@ -71,7 +71,7 @@ ShardListing ShardReader::list(ShardId shard, const ListingRequest& request) con
         if (!named) return;
         walk.visit_listed(*named, [&](std::string_view key, ValueType type) {
             if (*request.pattern == "*" || glob_matches(*request.pattern, key))
-                listing.keys.push_back({std::string(key), type});
+                listing.keys.push_back({std::string(named->name), type});
         });
     }));
     return listing;

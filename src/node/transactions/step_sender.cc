@@ -39,7 +39,11 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
         request.write = (command.flags & kWrite) != 0;
         request.gives_up_on_suspect = step.is_linearizable || step.kind != StepKind::apply;
         request.read_level = request.write_level = static_cast<uint8_t>(level_);
-        if (step.kind == StepKind::apply && !step.keys.empty()) use_clients_session(request);
+        if (step.kind == StepKind::apply && !step.keys.empty()) {
+            use_clients_session(request);
+            if (step.moves_keys && step.shard != step.primary)
+                on_reply = sender_.after_sync(step.shard, std::move(on_reply));
+        }
         sender_.send(std::move(request),
                      [self = shared_from_this(), on_reply = std::move(on_reply)](std::string_view raw) {
                          StepReply reply = step_reply_of(raw);
@@ -95,6 +99,29 @@ void StepSender::send(ForwardedRequest request, std::function<void(std::string_v
         if (!is_stopped_) on_reply(reply);
     };
     forwarder_.send(std::move(request));
+}
+
+/// A moved key may have been on disk for long. A power loss must not keep its deletion and lose its new copy.
+StepPort::OnReply StepSender::after_sync(ShardId shard, StepPort::OnReply on_reply) {
+    return [this, shard, on_reply = std::move(on_reply)](const StepReply& reply) {
+        const std::span<const NodeId> owners = peers_.plans.ring().owners(shard);
+        if (reply.is_failure() || owners.empty()) return on_reply(reply);
+        struct Votes {
+            size_t awaited, needed;
+        };
+        const auto votes = std::make_shared<Votes>(owners.size(), owners.size() / 2 + 1);
+        for (const NodeId owner : owners) {
+            ForwardedRequest request;
+            request.commands.add({kSyncLogCommand.name});
+            request.node = owner;
+            request.deadline_ms = peers_.clock.now_ms() + kMaxLogSyncMs;
+            send(std::move(request), [votes, on_reply, reply](std::string_view answer) {
+                if (votes->needed == 0) return;
+                if (answer.starts_with('+') && --votes->needed == 0) return on_reply(reply);
+                if (--votes->awaited == 0) on_reply({StepStatus::in_doubt});
+            });
+        }
+    };
 }
 
 void StepSender::ping(const AttemptId& attempt, std::function<void(Ping)> done) {

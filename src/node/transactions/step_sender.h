@@ -30,6 +30,7 @@ class StepSender {
   private:
     class Port;
 
+    StepPort::OnReply after_sync(ShardId shard, StepPort::OnReply on_reply);
     void send(ForwardedRequest request, std::function<void(std::string_view)> on_reply);
 
     PeerLayer& peers_;

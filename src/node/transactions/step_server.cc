@@ -1,5 +1,6 @@
 #include "node/transactions/step_server.h"
 
+#include "base/hashing/hash.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/call.h"
 #include "keyspace/cluster_state/replica_disks.h"
@@ -25,6 +26,16 @@ class TemporaryValue {
     T& variable_;
     const T usual_;
 };
+
+/// Two leaderless coordinators may both apply a move. With equal dots, their copies merge into one.
+WriteStamp stamp_of_move(const AttemptId& attempt, int64_t time_ms) {
+    return {hash64(std::to_string(attempt.number), attempt.node), static_cast<Stamp>(time_ms) << 16};
+}
+
+/// Of the two names of a moved key, only the new one had no value.
+bool is_arrival(const DecodedChanges::OfKey& key) {
+    return key.digest == 0;
+}
 
 /// True for a command that overwrites and removes nothing, as far as it is known.
 bool only_inserts(const CommandSpec& spec) {
@@ -73,6 +84,10 @@ StepReply StepServer::run(Call& call, const ShardStep& step) {
 bool StepServer::fits_ring(const ShardStep& step) const {
     const RingTable& ring = peers_.plans.ring();
     if (step.kind == StepKind::lock && (ring.state().level_switch || !ring.has_transactions())) return false;
+    // A change of the co-location rules doesn't wait for a drained node, which may thus use outdated names.
+    if (step.kind <= StepKind::lock && step.ring_epoch < ring.epoch() && step.attempt.node != 0 &&
+        !ring.is_member(step.attempt.node))
+        return false;
     return step.is_linearizable == worker_.run.is_linearizable &&
            std::ranges::all_of(step.keys, [&](const StepKey& key) {
                return is_linearizable_cell(ring, key.name) == step.is_linearizable;
@@ -148,17 +163,45 @@ StepReply StepServer::apply(Call& call, const ShardStep& step) {
     if (!changes) return {StepStatus::failed, "ERR malformed changes of a transaction"};
     int64_t locked_ms = 0;
     if (StepReply unlocked = change_table(call, step, &locked_ms); unlocked.status != StepStatus::done)
-        return unlocked;
+        return step.moves_keys && !have_arrived(step, *changes) ? StepReply{StepStatus::partly_applied}
+                                                                : unlocked;
 
     const bool may_have_lapsed = !step.is_linearizable && call.now_ms - locked_ms >= LapsedLocks::kLapseMs;
     const TemporaryValue time(worker_.run.now_ms, changes->time_ms);
     const TemporaryValue never_blocks(call.client.in_multi, true);
     bool is_exact = true;
-    for (size_t i = 0; i < step.keys.size(); ++i)
-        is_exact &= apply_to_key(call, step.keys[i].name, changes->keys[i], may_have_lapsed);
+    if (step.moves_keys)
+        is_exact = apply_move(call, step, *changes);
+    else
+        for (size_t i = 0; i < step.keys.size(); ++i)
+            is_exact &= apply_to_key(call, step.keys[i].name, changes->keys[i], may_have_lapsed);
     peers_.local.cells().finish();
     if (!changes->wakes) worker_.run.ready.clear();
     return {is_exact ? StepStatus::done : StepStatus::partly_applied};
+}
+
+/// A move's lock may be missing because it was applied already, or because a power loss has taken it. No
+/// client can have deleted its keys, since their old names are still locked.
+bool StepServer::have_arrived(const ShardStep& step, const DecodedChanges& changes) const {
+    for (size_t i = 0; i < step.keys.size(); ++i)
+        if (is_arrival(changes.keys[i]) && reader_.version_of(step.keys[i].name).digest == 0) return false;
+    return true;
+}
+
+/// Returns false, and deletes nothing, if a key can't be stored.
+bool StepServer::apply_move(const Call& call, const ShardStep& step, const DecodedChanges& changes) {
+    for (const bool arrivals : {true, false}) {
+        const auto stamp = arrivals && !step.is_linearizable
+                               ? std::optional(stamp_of_move(step.attempt, changes.time_ms))
+                               : std::nullopt;
+        for (size_t i = 0; i < step.keys.size(); ++i) {
+            const TemporaryValue given(peers_.local.cells().given_stamp, stamp);
+            if (is_arrival(changes.keys[i]) == arrivals &&
+                !apply_to_key(call, step.keys[i].name, changes.keys[i], false))
+                return false;
+        }
+    }
+    return true;
 }
 
 /// Returns false if a change was left out. After a lapse, clients may have written the key since, and the
@@ -170,6 +213,7 @@ bool StepServer::apply_to_key(const Call& call, std::string_view name, const Dec
     const bool is_overtaken = may_have_lapsed && reader_.version_of(name).digest != changes.digest;
     cells.expire(name);
     bool is_exact = !is_overtaken;
+    ClusterDatabase database(cells, split_cell_name(name).db, key_slot(name));
     Buffer output;
     for (const std::vector<std::string_view>& words : changes.commands) {
         const CommandSpec* const spec = row_of_change(words);
@@ -181,7 +225,7 @@ bool StepServer::apply_to_key(const Call& call, std::string_view name, const Dec
         ReplyWriter reply(output);
         Call change{*spec,
                     words,
-                    cells.database(split_cell_name(name).db),
+                    database,
                     call.client,
                     call.node,
                     reply,

@@ -27,6 +27,8 @@ class StepServer final : public StepHost {
     std::string lack_of_room(ShardId shard) const;
     StepReply change_table(const Call& call, const ShardStep& step, int64_t* locked_ms = nullptr);
     StepReply apply(Call& call, const ShardStep& step);
+    bool have_arrived(const ShardStep& step, const DecodedChanges& changes) const;
+    bool apply_move(const Call& call, const ShardStep& step, const DecodedChanges& changes);
     bool apply_to_key(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
                       bool may_have_lapsed);
 

@@ -12,7 +12,9 @@ TransactionLayer::TransactionLayer(WorkerCore& worker, PeerLayer& peers, const C
       server_(worker, peers, waits_),
       sweeper_(worker, peers, sender_),
       executor_{worker, peers, rules, sender_},
-      router_(executor_, router) {
+      clearer_(executor_),
+      proposer_(executor_),
+      router_(executor_, router, proposer_) {
     router.set_cross_shard(router_);
     peers.handover.delay_while([this] { return delays_handover(); });
 }
@@ -21,7 +23,7 @@ TransactionLayer::TransactionLayer(WorkerCore& worker, PeerLayer& peers, const C
 bool TransactionLayer::delays_handover() {
     const Topology& topology = executor_.peers.plans.topology();
     const RingState& ring = topology.ring->state();
-    if (!ring.is_switching() && topology.handover != HandoverStage::closing) return false;
+    if (!ring.pauses_commands() && topology.handover != HandoverStage::closing) return false;
     return executor_.attempts() != 0 || (ring.level_switch && sweeper_.finds_any_table());
 }
 
@@ -29,6 +31,9 @@ void TransactionLayer::on_timer() {
     sender_.on_timer();
     waits_.on_timer();
     sweeper_.on_timer();
+    clearer_.on_timer();
+    proposer_.on_timer();
+    router_.wants_single_keys = proposer_.counts_commands();
     for (const auto& [client, transaction] : executor_.transactions) transaction->on_timer();
     // Forwarded commands must wait for a lock, and not time out. Steps give up in time by themselves.
     constexpr int64_t kLongWaitMs = 500;
@@ -39,6 +44,7 @@ void TransactionLayer::on_timer() {
 void TransactionLayer::stop() {
     sender_.stop();
     waits_.stop();
+    clearer_.stop();
     for (ClientCore* const client : executor_.worker.clients) client->cluster.command.transaction = nullptr;
 }
 

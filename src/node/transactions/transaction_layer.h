@@ -5,6 +5,7 @@
 
 #include "node/transactions/cross_shard_router.h"
 #include "node/transactions/lock_sweeper.h"
+#include "node/transactions/shard_clearer.h"
 #include "node/transactions/step_server.h"
 
 namespace torc {
@@ -28,6 +29,8 @@ class TransactionLayer {
     StepServer server_;
     LockSweeper sweeper_;
     ExecutorParts executor_;
+    ShardClearer clearer_;
+    RuleProposer proposer_;
     CrossShardRouter router_;
 };
 

@@ -12,10 +12,11 @@ std::vector<ShardStep> version_steps(const RingTable& ring, DbId db, Args keys) 
     std::vector<ShardStep> all;
     for (const bool is_linearizable : {false, true}) {
         std::vector<StepKey> names;
+        const auto add = [&](std::string_view name) {
+            if (is_linearizable_cell(ring, name) == is_linearizable) names.push_back({std::string(name)});
+        };
         for (const std::string_view key : keys)
-            if (const CellName name = ring.state().databases.name_of(db, key);
-                is_linearizable_cell(ring, name.view()) == is_linearizable)
-                names.push_back({std::string(name.view())});
+            ring.state().colocation.for_each_name(ring.state().databases.stored(db), key, add);
         for (ShardStep& step : steps_by_shard(StepKind::read, std::move(names)))
             all.emplace_back(std::move(step)).is_linearizable = is_linearizable;
     }
@@ -24,20 +25,34 @@ std::vector<ShardStep> version_steps(const RingTable& ring, DbId db, Args keys) 
 
 void keep_versions(WatchedKeys& watched, DbId db, const ShardStep& step, const StepReply& reply) {
     watched.is_lost |= reply.status != StepStatus::done || reply.cells.size() != step.keys.size();
-    for (size_t i = 0; i < step.keys.size() && !watched.is_lost; ++i)
-        watched.versions.try_emplace({db, std::string(split_cell_name(step.keys[i].name).key)},
-                                     reply.cells[i].version);
+    for (size_t i = 0; i < step.keys.size() && !watched.is_lost; ++i) {
+        const std::string& name = step.keys[i].name;
+        watched.versions[{db, std::string(split_cell_name(name).key)}].try_emplace(key_slot(name),
+                                                                                   reply.cells[i].version);
+    }
 }
 
 }  // namespace
+
+bool WatchedKeys::covers_slots_of(const Colocation& colocation) const {
+    return std::ranges::all_of(versions, [&](const auto& watched) {
+        const std::string& key = watched.first.second;
+        const SlotId usual = colocation.rules.slot_of(key);
+        return watched.second.contains(usual) &&
+               watched.second.contains(colocation.other_slot_of(key).value_or(usual));
+    });
+}
 
 void read_watched_versions(ExecutorParts& parts, const RouteInput& in) {
     const std::shared_ptr<WatchedKeys> watched = in.client.cluster.watch.keys;
     const DbId db = selected_db(*in.client.state);
     const Args keys = in.args.subspan(1);
+    const Colocation& colocation = parts.peers.plans.ring().state().colocation;
+    watched->is_lost |= !watched->covers_slots_of(colocation);
     for (const std::string_view key : keys) {
-        if (!watched->slot) watched->slot = key_slot(key);
-        watched->has_one_slot &= watched->slot == key_slot(key);
+        const SlotId slot = colocation.rules.slot_of(key);
+        if (!watched->slot) watched->slot = slot;
+        watched->has_one_slot &= watched->slot == slot && !colocation.is_moving(key);
     }
     const auto start = [port = parts.sender.port(parts.peers.levels.level(in.client, false)), watched, db](
                            const ShardStep& step, std::function<void(bool)> finished) {

@@ -10,10 +10,14 @@
 namespace torc {
 
 struct WatchedKeys {
-    std::map<std::pair<DbId, std::string>, KeyVersion> versions;  // with the client's database numbers
-    std::optional<SlotId> slot;                                   // of the first key
-    bool has_one_slot = true;  // so the keys are also watched in a session, for an EXEC within that slot
-    bool is_lost = false;      // some key has no version
+    /// By the client's database and key, and then by slot. A moving key has two.
+    std::map<std::pair<DbId, std::string>, std::map<SlotId, KeyVersion>> versions;
+    std::optional<SlotId> slot;  // of the first key
+    bool has_one_slot = true;    // so the keys are also watched in a session, for an EXEC within that slot
+    bool is_lost = false;        // some key has no version
+
+    /// False if a key may have changed in a slot in which it isn't watched.
+    bool covers_slots_of(const Colocation& colocation) const;
 };
 
 /// Pauses the client until the versions of the WATCH's keys are in ClusterClient::Watch::keys.

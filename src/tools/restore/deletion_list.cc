@@ -90,6 +90,7 @@ void DeletionFinder::take_of_cluster(const RecordView& record, Lsn frame) {
     if (ring == nullptr || shard >= kShards || !ring->owns(chain_->node, shard)) return;
     // A node erases the record of a leaderless key only to purge its tombstone, or after a handoff.
     if (is_erased && !is_linearizable_cell(*ring, record.key)) return;
+    if (ring->state().colocation.rules.is_misplaced(record.key)) return;  // the key has only moved
     const auto owners = ring->owners(shard);
     const auto counted = std::ranges::find_if(
         owners, [&](NodeId owner) { return owner == chain_->node || has_log_at(owner, ms); });

@@ -54,7 +54,12 @@ Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scra
                                 uint64_t memory_bytes, const Progress& progress) {
     PastKeys keys;
     keys.ring_ = plan.ring;
-    if (plan.ring) keys.databases_ = plan.ring->state().databases;
+    if (plan.ring) {
+        keys.databases_ = plan.ring->state().databases;
+        keys.colocation_ = plan.ring->state().colocation;
+        // Other members may have begun to move keys. The later phase looks under both names too.
+        if (plan.ring->state().announces_rules()) keys.colocation_ = keys.colocation_.advanced();
+    }
     keys.terms_ = terms;
     keys.logs_.reserve(plan.nodes.size());
     ShardBytes bytes{};
@@ -70,7 +75,9 @@ Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scra
         log->weights.add_bytes_to(bytes, log->manifest);
         keys.logs_.push_back(std::move(*log));
     }
-    keys.parts_ = split_shards(bytes, memory_bytes);
+    // The two names of a moving key must be in one part.
+    keys.parts_ = keys.colocation_.is_changing() ? std::vector<ShardRange>{{0, kShards}}
+                                                 : split_shards(bytes, memory_bytes);
     const bool has_groups = keys.ring_ && has_linearizable_cells(*keys.ring_);
     const auto opened = has_groups ? keys.choose_replicas_for_groups(plan) : keys.open_part(0);
     if (!opened) return fail(opened.error());
@@ -80,7 +87,11 @@ Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scra
 }
 
 size_t PastKeys::part_of(std::string_view key) const {
-    const unsigned shard = shard_of(key_slot(key));
+    return part_of_slot(colocation_.rules.slot_of(key));
+}
+
+size_t PastKeys::part_of_slot(SlotId slot) const {
+    const unsigned shard = shard_of(slot);
     return static_cast<size_t>(std::ranges::upper_bound(parts_, shard, {}, &ShardRange::end) -
                                parts_.begin());
 }
@@ -207,7 +218,7 @@ Result<void> PastKeys::walk_node(size_t index, const KeyFilter& filter, const Vi
         if (!filter.takes(name.db, name.key)) return {};
         if (!ring_ && take_plain_string(record, terms_, plain)) return visit(name.db, name.key, plain);
         std::vector<KeyCopy> copies = gather(index, record);
-        if (copies.empty() || pending_.contains(record.key)) return {};
+        if (copies.empty() || pending_.contains(record.key) || is_superseded(record.key)) return {};
         const PastValue value = past_value_of(std::move(copies), terms_);
         if (value.state == PastValue::State::absent) return {};
         return visit(name.db, name.key, value);
@@ -233,8 +244,10 @@ Result<void> PastKeys::walk(const KeyFilter& filter, const Visit& visit, const P
 Result<void> PastKeys::walk_pending(const KeyFilter& filter, const Visit& visit) {
     for (const auto& [cell, changes] : pending_) {
         const DatabaseKey name = databases_.key_of(cell);
-        if (part_of(name.key) != open_part_ || !filter.takes(name.db, name.key)) continue;
-        const PastValue value = find(name.db, name.key);
+        if (part_of_slot(key_slot(cell)) != open_part_ || !filter.takes(name.db, name.key) ||
+            is_superseded(cell))
+            continue;
+        const PastValue value = find_with_pending(cell);
         if (value.state == PastValue::State::absent) continue;
         if (auto visited = visit(name.db, name.key, value); !visited) return visited;
     }
@@ -253,7 +266,7 @@ PastValue PastKeys::find_cell(std::string_view name, const ValueTerms& terms) {
 }
 
 PastValue PastKeys::find(unsigned db, std::string_view key) {
-    const SlotId slot = key_slot(key);
+    const SlotId slot = colocation_.rules.slot_of(key);
     TORC_CHECK(open_part_ != kNone && parts_[open_part_].contains(shard_of(slot)));
     if (!ring_) {
         std::vector<KeyCopy> copies;
@@ -262,11 +275,26 @@ PastValue PastKeys::find(unsigned db, std::string_view key) {
                 copies.push_back(*std::move(copy));
         return copies.empty() ? PastValue{} : past_value_of(std::move(copies), terms_);
     }
-    const CellName cell = databases_.name_of(static_cast<DbId>(db), key);
-    const auto pending = pending_.find(cell.view());
-    if (pending == pending_.end()) return find_cell(cell.view(), terms_);
+    PastValue value;
+    colocation_.for_each_name(databases_.stored(static_cast<DbId>(db)), key, [&](std::string_view name) {
+        if (value.state == PastValue::State::absent) value = find_with_pending(name);
+    });
+    return value;
+}
+
+PastValue PastKeys::find_with_pending(std::string_view name) {
+    const auto pending = pending_.find(name);
+    if (pending == pending_.end()) return find_cell(name, terms_);
     const int64_t time_ms = pending->second.time_ms;
-    return pending->second.apply(key, find_cell(cell.view(), {time_ms, time_ms}), terms_);
+    return pending->second.apply(split_cell_name(name).key, find_cell(name, {time_ms, time_ms}), terms_);
+}
+
+/// True for a cell that no command would have read, because its key has moved to another name.
+bool PastKeys::is_superseded(std::string_view name) {
+    if (!colocation_.has_had_rules() || !colocation_.rules.is_misplaced(name)) return false;
+    const auto [db, key] = split_cell_name(name);
+    return colocation_.other_slot_of(key) != key_slot(name) ||
+           find_with_pending(colocation_.rules.name_of(db, key).view()).state != PastValue::State::absent;
 }
 
 }  // namespace torc

@@ -77,6 +77,9 @@ class PastKeys {
     Result<void> read_lock_tables();
     /// For a cluster. It leaves out pending changes.
     PastValue find_cell(std::string_view name, const ValueTerms& terms);
+    PastValue find_with_pending(std::string_view name);
+    bool is_superseded(std::string_view name);
+    size_t part_of_slot(SlotId slot) const;
     Result<void> walk_pending(const KeyFilter& filter, const Visit& visit);
     bool is_reported(size_t node, ShardId shard) const;
     /// Returns all copies that count, or none if another node reports the key.
@@ -93,7 +96,8 @@ class PastKeys {
     std::vector<Reported> reported_;                // by node
     PendingChanges::ByCellName pending_;
     std::set<std::string> losses_;
-    DatabaseNumbers databases_;  // of the ring
+    DatabaseNumbers databases_;  // of the ring, as is the next
+    Colocation colocation_;
     ValueTerms terms_;
     Lsn last_change_ = 0;
 };

@@ -29,7 +29,7 @@ bool PendingChanges::add_table(ShardId shard, bool is_linearizable, const PastVa
     bool is_sound = true;
     for (const AttemptLock& lock : locks.locks()) {
         // Clients may have written the keys of a lapsed lock, and its changes must not undo that.
-        if (is_linearizable || moment_ms - lock.locked_ms < LapsedLocks::kLapseMs)
+        if (is_linearizable || lock.moves_keys || moment_ms - lock.locked_ms < LapsedLocks::kLapseMs)
             locks_.emplace(lock.attempt, shard);
         if (const auto record = locks.record_of(lock.attempt)) is_sound &= add_record(lock.attempt, *record);
     }

@@ -9,7 +9,7 @@ TEST(DatabaseNumbers, SwapsComposeAndSurviveTheirEncoding) {
     DatabaseNumbers numbers;
     numbers.exchange(0, 1);
     numbers.exchange(1, 255);
-    EXPECT_EQ(numbers.name_of(255, "k").view(), "k");
+    EXPECT_EQ(numbers.stored(255), 0);
     EXPECT_EQ(numbers.key_of(CellName(1, "k").view()).db, 0);
     WireWriter out;
     numbers.write(out);

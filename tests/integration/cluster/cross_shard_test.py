@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Commands, transactions and scripts on several slots of five nodes, compared with a single server.
 
-usage: cross_shard_test.py SERVER [Leaderless | Linearizable]
+usage: cross_shard_test.py SERVER [Leaderless | Linearizable | MovingKeys | MovingLinearizableKeys]
 """
 import collections
 import concurrent.futures
@@ -16,6 +16,7 @@ import unittest
 from harness.cases import EndingTestCase
 from harness.client import ErrorReply
 from harness.cluster import PATIENT, sharded_cluster
+from harness.colocation import changing_rules, colocate
 from harness.node import Node, Workplace
 from harness.wait import wait_for
 
@@ -81,7 +82,7 @@ def transaction(client, *commands):
     return client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
 
 
-class Leaderless(EndingTestCase):
+class FiveNodes(EndingTestCase):
     linearizable = False
 
     @classmethod
@@ -89,6 +90,8 @@ class Leaderless(EndingTestCase):
         cls.root = cls.enterClassContext(Workplace("cross-shard"))
         cls.cluster = sharded_cluster(SERVER, cls.root, *PATIENT, "--io-threads", "2", linearizable=cls.linearizable)
         cls.addClassCleanup(cls.cluster.stop)
+        colocate(cls.cluster.nodes, "AUTO", "OFF")  # a rule would spare the keys their transactions
+        time.sleep(3)  # a new coordinator gives stream entries sequence numbers of its own
 
     def setUp(self):
         super().setUp()
@@ -113,7 +116,7 @@ class Leaderless(EndingTestCase):
         client.send([command])
         wait_for("the client blocks", lambda: self.total("blocked_clients") > blocked)
 
-    def test_random_commands_do_what_they_do_on_one_server(self):
+    def compare_with_one_server(self, rounds):
         single = self.enterContext(self.enterContext(Node(SERVER, self.root, "single")).client())
         rng = random.Random(1)
 
@@ -121,7 +124,7 @@ class Leaderless(EndingTestCase):
             replies = rng.choice(self.clients).pipeline(commands)
             self.assertEqual(shape(replies), shape(single.pipeline(commands)), commands)
 
-        for _ in range(3):
+        for _ in rounds:
             for command in [("FLUSHALL",), *first_values()]:
                 compare([command])
             for _ in range(120):
@@ -133,6 +136,22 @@ class Leaderless(EndingTestCase):
                 compare([("SELECT", db), (name, letter + number, *rest), ("SELECT", 0)],
                         (lambda replies: sorted(replies[1])) if letter in "HS" else comparable)
         self.assertGreater(self.total("transactions_completed"), 200)
+
+
+class MovingKeys(FiveNodes):
+    def test_random_commands_do_what_they_do_on_one_server(self):
+        with changing_rules(self.cluster.nodes[0], [f"{letter}*" for letter in READS]) as changes:
+            self.compare_with_one_server(itertools.takewhile(lambda _: len(changes) < 8, range(300)))
+        self.assertGreater(self.total("colocation_moved_keys"), 50)
+
+
+class MovingLinearizableKeys(MovingKeys):
+    linearizable = True
+
+
+class Leaderless(FiveNodes):
+    def test_random_commands_do_what_they_do_on_one_server(self):
+        self.compare_with_one_server(range(3))
 
     def test_concurrent_transfers_keep_the_total(self):
         accounts = [f"account{number}" for number in range(6)]

@@ -2,10 +2,12 @@
 """`torc verify` judges a linearizable cluster of real nodes while they are killed, frozen and cut off. The data is
 larger than memory, and a node joins and another is drained on the way.
 
-usage: linearizable_soak.py SERVER TORC [--seconds 60] [--seed 1] [--sharded | --transactions] [--clients 2]
+usage: linearizable_soak.py SERVER TORC [--seconds 60] [--seed 1] [--clients 2]
+                            [--sharded | --transactions [--colocate]]
 """
 import argparse
 import collections
+import contextlib
 import json
 import random
 import subprocess
@@ -14,6 +16,7 @@ import time
 
 from harness.client import ErrorReply, Gone
 from harness.cluster import Cluster
+from harness.colocation import changing_rules
 from harness.network import Network
 from harness.node import Workplace, die_with_parent
 from harness.wait import wait_for
@@ -144,7 +147,7 @@ class Faults:
             self.cluster.check_alive()
 
 
-def soak(options, cluster, network):
+def soak(options, cluster, network, stack):
     faults = Faults(cluster, network, random.Random(options.seed))
     first_nodes = [faults.add_node() for _ in range(3)]
     if options.transactions:
@@ -159,6 +162,8 @@ def soak(options, cluster, network):
                                "--seconds", str(options.seconds + 600), "--clients", str(options.clients)],
                               stdout=subprocess.PIPE, preexec_fn=die_with_parent)
     time.sleep(1)
+    if options.colocate:
+        stack.enter_context(changing_rules(first_nodes[0], ["torc-verify*", "cold:11*"], pause=5))
     begun = time.monotonic()
     faults.run_until(begun + options.seconds / 3)
     faults.join()
@@ -166,6 +171,7 @@ def soak(options, cluster, network):
     drained = faults.drain()
     try:
         faults.run_until(begun + options.seconds)
+        stack.close()
         cluster.wait_settled(seconds=180)
         verify.terminate()
         report = json.loads(verify.communicate()[0])
@@ -173,10 +179,13 @@ def soak(options, cluster, network):
         drained.kill()
     cold.check(cluster.nodes[0])
     cold_keys = [int(node.info("everything")["cold_keys"]) for node in cluster.nodes]
-    print(f"faults: {dict(faults.counts)}\ncold writes: {cold.writes}, keys on disk only: {cold_keys}, "
+    moves = (int(cluster.nodes[0].field("colocation_generation")) + 1) // 2
+    print(f"faults: {dict(faults.counts)}\nchanges of co-location: {moves}\n"
+          f"cold writes: {cold.writes}, keys on disk only: {cold_keys}, "
           f"wrong values: {len(cold.wrong)}\n{json.dumps(report, indent=1)}")
     assert not cold.wrong, cold.wrong[:5]
     assert max(cold_keys) > 0, "no data was cold"
+    assert moves > 0 or not options.colocate, "no keys have moved"
     assert report["verdict"] == "linearizable", report["verdict"]
 
 
@@ -189,14 +198,15 @@ def main():
     parser.add_argument("--clients", type=int, default=2, help="of each node")
     parser.add_argument("--sharded", action="store_true")
     parser.add_argument("--transactions", action="store_true", help="shard four nodes, and use no hash tags")
+    parser.add_argument("--colocate", action="store_true", help="keep moving keys into one slot and back")
     options = parser.parse_args()
     memory = MEMORY[options.sharded or options.transactions]
     directives = ["--cluster-linearizable", "yes", "--protected-mode", "no", "--maxmemory", memory,
                   *(["--cluster-coordinators", "all"] if options.sharded else [])]
-    with Workplace("linearizable-soak") as root, Network() as network:
+    with Workplace("linearizable-soak") as root, Network() as network, contextlib.ExitStack() as stack:
         cluster = Cluster(options.server, root, directives)
         try:
-            soak(options, cluster, network)
+            soak(options, cluster, network, stack)
         finally:
             cluster.stop()
 

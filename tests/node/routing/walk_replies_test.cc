@@ -19,7 +19,7 @@ std::string scan_page(uint64_t cursor, std::string_view letters) {
 }
 
 std::string combined_pages(const std::vector<std::string_view>& pages, uint64_t end_slot = kSlots) {
-    return combine_scans(pages, 4000, end_slot);
+    return combine_scans(pages, 4000, end_slot, {});
 }
 
 TEST(WalkReplies, PagesAreJoinedUpToTheLowestCursor) {

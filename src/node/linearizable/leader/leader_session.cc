@@ -10,6 +10,7 @@
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/clients/key_waits.h"
 #include "node/local/clients/paused_clients.h"
+#include "node/routing/command_rules.h"
 
 namespace torc {
 namespace {
@@ -36,6 +37,19 @@ NodeCommands node_commands_of(const CommandBody& body, const RenamedCommands& re
 
 bool comes_from_this_machine(const PeerLink* link) {
     return link == nullptr || link->socket->is_loopback();
+}
+
+/// True if a key of the command has begun to move, or has moved, since its origin chose the group.
+bool has_key_outside_group(WorkerCore& worker, const RouteInput& in, GroupId group) {
+    const RunningCommand& run = worker.run;
+    if (__builtin_expect(!run.colocation.has_had_rules(), 1) || (in.spec().flags & kInternal) != 0 ||
+        group == kGroupOfAllShards)
+        return false;
+    bool is_outside = false;
+    CommandRules(worker).for_each_key(in, [&](std::string_view key) {
+        is_outside |= run.colocation.is_moving(key) || run.shard_of_key(key) != group;
+    });
+    return is_outside;
 }
 
 /// Adds the followers that have acknowledged the awaited entry to `acks`, for WAIT and WAITAOF. Returns true
@@ -244,6 +258,7 @@ void LeaderSession::release_executor() {
 Routed LeaderSession::route(const RouteInput& in) {
     ClusterClient& state = in.client.cluster;
     if (running_->replicas != nullptr) return Routed::here;
+    state.command.needs_all_slots |= has_key_outside_group(shared_.worker, in, begin_.group) && is_serving();
     if (__builtin_expect(is_serving() && !state.command.needs_all_slots, 1)) {
         if (const Routed admitted = admit_on_leader(shared_.worker, in, begin_.group);
             admitted != Routed::here)

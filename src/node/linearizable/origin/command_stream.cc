@@ -445,7 +445,7 @@ ForwardedRequest CommandStream::first_as_request(const CommandBody& body) {
     if (blocking_) {
         const std::string& key = blocking_->keys.front();
         if (shared_.peers.plans.ring().level_of(key) == KeyLevel::leaderless) request.node = 0;
-        request.shard = shard_of(key_slot(key));
+        request.shard = shard_of(shared_.peers.plans.ring().slot_of(key));
         request.waits = true;
         request.deadline_ms = shared_.peers.clock.now_ms() + kForeverMs;
     }

@@ -34,7 +34,7 @@ LevelRouter::Keys LevelRouter::keys_of(const RouteInput& in) const {
         keys.add(ring().level_of(in.command.key.bytes), in.command.key.slot);
     else
         parts_.rules.for_each_key(
-            in, [&](std::string_view key) { keys.add(ring().level_of(key), key_slot(key)); });
+            in, [&](std::string_view key) { keys.add(ring().level_of(key), parts_.rules.slot_of(in, key)); });
     return keys;
 }
 
@@ -51,8 +51,7 @@ std::optional<Routed> LevelRouter::route_unadmitted(const RouteInput& in) {
         if (state->session != nullptr) return state->session->route(in);
         state->running = nullptr;
     }
-    if ((in.spec().flags & (kInternal | kTransactionStep)) != kInternal || &in.spec() == &kFlushShardCommand)
-        return std::nullopt;
+    if (!is_housekeeping(in.spec()) || &in.spec() == &kFlushShardCommand) return std::nullopt;
     return ring().has_levels() && is_replicated(in.spec()) ? route_own_command(in) : Routed::here;
 }
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/wire/slots.h"
-
 namespace torc {
 
 std::string KeyWaits::name_of(DbId db, std::string_view key) {
@@ -59,7 +57,7 @@ bool KeyWaits::call(KeyWait& wait, int64_t reserve_until_ns) {
         if (reserve_until_ns != 0) {
             wait.reserves_until_ns = reserve_until_ns;
             insert(reservations_, wait.shared_from_this());
-            for (const std::string& key : wait.keys) ++reserved_in_[shard_of(key_slot(key))];
+            for (const ShardId shard : wait.shards) ++reserved_in_[shard];
             ++holders_;
         }
     }
@@ -73,7 +71,7 @@ void KeyWaits::release(KeyWait& wait) {
         const std::lock_guard guard(mutex_);
         if (wait.reserves_until_ns.exchange(0) == 0) return;
         erase(reservations_, wait);
-        for (const std::string& key : wait.keys) --reserved_in_[shard_of(key_slot(key))];
+        for (const ShardId shard : wait.shards) --reserved_in_[shard];
         --holders_;
         paused.swap(wait.paused_behind);
     }

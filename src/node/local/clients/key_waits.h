@@ -66,7 +66,8 @@ struct KeyWait : std::enable_shared_from_this<KeyWait> {
     Queue queue;
     std::vector<std::string> words;
     std::vector<std::string> keys;
-    DbId db = 0;  // as SELECT counts
+    std::vector<ShardId> shards;  // of the keys, on a cluster
+    DbId db = 0;                  // as SELECT counts
     int protocol = 2;
     std::string user;
     uint64_t users_generation = 0;  // at which the user was last permitted to run it

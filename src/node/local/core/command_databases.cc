@@ -44,8 +44,8 @@ void use_cell_names(WorkerCore& worker, const ClientState& client, const Command
     run.cell_names.clear();
     const auto named = [&run](DbId shown_db, const KeyRef& key) {
         const DbId db = run.databases.stored(shown_db);
-        if (is_own_cell_name(db, key.bytes)) return key;
-        return make_key_ref(run.cell_names.emplace_back(db, key.bytes).view(), key.slot,
+        if (is_own_cell_name(db, key.bytes) && run.colocation.rules.find(key.bytes) == nullptr) return key;
+        return make_key_ref(run.cell_names.emplace_back(db, key.bytes, key.slot).view(), key.slot,
                             run.store.hash_seed());
     };
     const DatabaseList databases = databases_of(worker, client, spec, args);

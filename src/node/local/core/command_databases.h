@@ -19,9 +19,24 @@ inline DbId selected_db(const ClientState& client) {
     return static_cast<DbId>(client.db.load(std::memory_order_relaxed));
 }
 
-/// True if the client's key is its own cell name, in a database 0 that isn't swapped.
-inline bool is_stored_as_given(const WorkerCore& worker, const ClientState& client, std::string_view key) {
-    return is_own_cell_name(selected_db(client) | worker.run.databases.stored(0), key);
+/// Gives a client's command with one key the slot of that key's co-location rule.
+inline void place_key(const WorkerCore& worker, const Prepared& command) {
+    const Colocation& colocation = worker.run.colocation;
+    if (__builtin_expect(colocation.generation == 0, 1) || !command.one_key ||
+        (command.spec->flags & kInternal) != 0)
+        return;
+    const ColocationRule* const rule = colocation.rules.find(command.key.bytes);
+    if (rule != nullptr)
+        command.key.slot = rule->slot;
+    else if (command.is_colocated)
+        command.key.slot = key_slot(command.key.bytes);
+    command.is_colocated = rule != nullptr;
+}
+
+/// True if the command's only key is its own cell name, in a database 0 that isn't swapped.
+inline bool is_stored_as_given(const WorkerCore& worker, const ClientState& client, const Prepared& command) {
+    return !command.is_colocated &&
+           is_own_cell_name(selected_db(client) | worker.run.databases.stored(0), command.key.bytes);
 }
 
 /// The store's database that has the client's keys. A cluster node keeps all cells in database 0.

@@ -39,7 +39,9 @@ struct Prepared {
     bool repeats_key = false;                // of the one before it
     bool has_neighbour = false;              // the next one locks the same shard: see SharedFrame
     uint8_t same_key = 0;                    // so many after it name its key; set in the first of them only
-    KeyRef key;
+    // The rules may change while a command waits, so place_key() sets these two before each routing.
+    mutable bool is_colocated = false;
+    mutable KeyRef key;
 };
 
 /// The gates that were checked once for several commands of a batch (dispatch/short_path.h).

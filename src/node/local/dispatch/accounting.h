@@ -106,7 +106,7 @@ inline void note_latency_spike(WorkerCore& worker, const CommandSpec& spec, int6
     keys.reserve(positions.size());
     for (const KeyPosition& position : positions) {
         const std::string_view key = command.args[static_cast<size_t>(position.index)];
-        keys.push_back({key, key_slot(key)});
+        keys.push_back({key, worker.run.slot_of(key)});
     }
     usage.record_keys(worker.index, command, keys);
 }

@@ -14,14 +14,19 @@ namespace {
 
 constexpr unsigned kMaxCachedReads = 64;  // for one command
 
+/// The keys of internal commands are cell names, which have their slots already.
+void add_key(WorkerCore& worker, std::string_view key, bool is_cell_name) {
+    RunningCommand& run = worker.run;
+    run.known.push_back(
+        make_key_ref(key, is_cell_name ? key_slot(key) : run.slot_of(key), run.store.hash_seed()));
+    worker.plan.add(run.known.back().shard());
+}
+
 void add_keys(WorkerCore& worker, const CommandSpec& spec, Args args) {
     worker.key_positions.clear();
     if (!find_keys(spec, args, worker.key_positions)) return;  // the command itself finds the mistake
-    for (const KeyPosition& position : worker.key_positions) {
-        const std::string_view key = args[static_cast<size_t>(position.index)];
-        worker.run.known.push_back(make_key_ref(key, worker.run.store.hash_seed()));
-        worker.plan.add(worker.run.known.back().shard());
-    }
+    for (const KeyPosition& position : worker.key_positions)
+        add_key(worker, args[static_cast<size_t>(position.index)], (spec.flags & kInternal) != 0);
 }
 
 bool plan_queue(WorkerCore& worker, const ClientState& client) {
@@ -36,10 +41,7 @@ bool plan_queue(WorkerCore& worker, const ClientState& client) {
         add_keys(worker, *queued.spec, views);
     }
     if (client.watch != nullptr)
-        for (const WatchState::Key& key : client.watch->keys) {
-            worker.run.known.push_back(make_key_ref(key.name, worker.run.store.hash_seed()));
-            worker.plan.add(worker.run.known.back().shard());
-        }
+        for (const WatchState::Key& key : client.watch->keys) add_key(worker, key.name, false);
     return other_dbs;
 }
 

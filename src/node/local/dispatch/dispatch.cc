@@ -248,8 +248,7 @@ bool aim_expiry(WorkerCore& worker, const ClientState& client) {
     if (__builtin_expect(command.one_key, 1)) {
         if (__builtin_expect(!worker.locks.try_take_one(command.key.shard()), 0)) return false;
         run.known.push_back(command.key);
-        if (run.cells != nullptr &&
-            __builtin_expect(!is_stored_as_given(worker, *client.state, command.key.bytes), 0))
+        if (run.cells != nullptr && __builtin_expect(!is_stored_as_given(worker, *client.state, command), 0))
             use_cell_names(worker, *client.state, *command.spec, args);
         return true;
     }
@@ -319,7 +318,7 @@ template <bool kShort>
                                                    const Prepared& command, Args args, size_t mark) {
     RunningCommand& run = worker.run;
     const bool is_own_name =
-        kShort || (command.one_key && is_stored_as_given(worker, *client.state, command.key.bytes));
+        kShort || (command.one_key && is_stored_as_given(worker, *client.state, command));
     client.reply_begin = mark;
     try {
         run_row<kShort>(worker, client, *command.spec, args, room_of_reply(client), is_own_name);
@@ -527,6 +526,7 @@ std::optional<Outcome> route(WorkerCore& worker, ClientCore& client, const Prepa
     }
     client.cluster.awaits_trace = false;
     client.cluster.routed_reply = client.replies->next_number();
+    place_key(worker, command);
     std::string error;
     switch (worker.coordinator->route(client, command, args, error)) {
         case Routed::here:
@@ -554,7 +554,7 @@ void trace_undeclared_reads(WorkerCore& worker, ClientCore& client, const Comman
     find_keys(spec, args, positions);
     for (const KeyPosition& position : positions) {
         const Args key = args.subspan(static_cast<size_t>(position.index), 1);
-        const CellName name = run.databases.name_of(selected_db(*client.state), key.front());
+        const CellName name = run.name_of(selected_db(*client.state), key.front());
         const KeyRef read = make_key_ref(name.view(), run.store.hash_seed());
         const auto is_read = [&](const KeyRef& known) { return known.hash == read.hash && known.bytes == read.bytes; };
         if (std::ranges::none_of(run.known, is_read))

@@ -182,7 +182,8 @@ void want_later_keys(WorkerCore& worker, ClientCore& client, const Prepared& com
     if (own == batch.end() || client.feeder != nullptr) return;
     for (const Prepared& later : std::span(own + 1, batch.end())) {
         if (!later.one_key || later.repeats_key) continue;
-        if (worker.run.cells == nullptr || is_stored_as_given(worker, *client.state, later.key.bytes))
+        place_key(worker, later);
+        if (worker.run.cells == nullptr || is_stored_as_given(worker, *client.state, later))
             client.fetch.want_ahead(stored_db(worker, *client.state), later.key);
     }
 }

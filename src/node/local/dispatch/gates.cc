@@ -375,7 +375,7 @@ bool fits_one_cell(const WorkerCore& worker, DbId db, const CommandSpec& spec, A
         (spec.keys.size() == 2 || (spec.keys.size() == 1 && (spec.flags & kOtherDb) != 0));
     if (!copies_first_key) return true;
     Store& store = worker.run.store;
-    const CellName name = worker.run.databases.name_of(db, args[1]);
+    const CellName name = worker.run.name_of(db, args[1]);
     const Record* const source = store.lookup(0, make_key_ref(name.view(), store.hash_seed())).record;
     const size_t limit = std::clamp(static_cast<size_t>(worker.node.config.live.proto_max_bulk_bytes.load()),
                                     kOneFrameLimits.collection_bytes, worker.run.cells->size_limits->collection_bytes);

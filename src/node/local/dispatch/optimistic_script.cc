@@ -33,7 +33,7 @@ bool try_lock_inner_command(WorkerCore& worker, const CommandSpec& spec, Args ar
     worker.key_positions.clear();
     if (!find_keys(spec, args, worker.key_positions)) return true;  // the command reports the error
     return std::ranges::all_of(worker.key_positions, [&](const KeyPosition& position) {
-        const ShardId shard = shard_of(key_slot(args[static_cast<size_t>(position.index)]));
+        const ShardId shard = worker.run.shard_of_key(args[static_cast<size_t>(position.index)]);
         // A write fails the watches of its key, which can't be undone.
         return worker.locks.try_widen(shard) &&
                ((spec.flags & kWrite) == 0 || !worker.run.watches.any(shard));

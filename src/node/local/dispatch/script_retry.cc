@@ -22,8 +22,7 @@ bool has_room_for_message(const RunningCommand& run, Args args) {
 
 bool record_key(WorkerCore& worker, const CommandSpec& spec, DbId db, std::string_view key) {
     const RunningCommand& run = worker.run;
-    if (run.cells != nullptr)
-        return run.cells->undo.note(run.databases.name_of(db, key).view(), worker.now_ms);
+    if (run.cells != nullptr) return run.cells->undo.note(run.name_of(db, key).view(), worker.now_ms);
     return worker.undo.note(run.store.physical_db(db), make_key_ref(key, run.store.hash_seed()),
                             (spec.flags & (kWrite | kMayReplicate)) != 0, worker.now_ms);
 }
@@ -36,12 +35,10 @@ size_t max_undo_bytes(const LiveSettings& live) {
 }
 
 /// The transaction's own writes have spoiled its WATCH, which held when it began. Its keys were locked since.
-void watch_again(NodeCore& node, const std::shared_ptr<WatchState>& watch) {
+void watch_again(RunningCommand& run, const std::shared_ptr<WatchState>& watch) {
     watch->dirty.store(false);
-    for (const WatchState::Key& key : watch->keys) {
-        const ShardId shard = make_key_ref(key.name, node.store->hash_seed()).shard();
-        node.watches.add(shard, key.table_db, key.name, key.expired, watch);
-    }
+    for (const WatchState::Key& key : watch->keys)
+        run.watches.add(run.shard_of_key(key.name), key.table_db, key.name, key.expired, watch);
 }
 
 }  // namespace
@@ -126,7 +123,7 @@ void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec&
     run.ready.clear();
     run.news.clear();
     worker.effects.clear();
-    if (runs_queue(spec) && client.state->watch != nullptr) watch_again(worker.node, client.state->watch);
+    if (runs_queue(spec) && client.state->watch != nullptr) watch_again(run, client.state->watch);
     if (client.needs_script_lock) return;
     if (std::exchange(client.cluster.attempt, {}).is_behind)
         client.cluster.command.needs_catch_up = true;

@@ -250,7 +250,7 @@ bool call_rest_of_queue(WorkerCore& worker, const KeyWait& silent, const std::st
     Waits firsts = waits.firsts(silent.db, key);
     std::erase_if(firsts, [&](const auto& first) { return first->queue != silent.queue; });
     if (firsts.empty()) return true;
-    const CellName name = worker.run.databases.name_of(silent.db, key);
+    const CellName name = worker.run.name_of(silent.db, key);
     const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
     if (!worker.locks.try_take_one(at.shard())) return false;
     (void)load_in_place(worker.run.store, 0, at);  // the value may have left memory since it was written
@@ -268,7 +268,7 @@ void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, int
     const KeyWaits& waits = worker.node.key_waits;
     Waits firsts = waits.firsts(db, key);
     if (firsts.empty()) return;
-    const CellName name = worker.run.databases.name_of(db, key);
+    const CellName name = worker.run.name_of(db, key);
     const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
     const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
     walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
@@ -281,7 +281,7 @@ void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, int
 /// Returns false if another thread holds the shard.
 bool lock_and_call(WorkerCore& worker, DbId db, const std::string& key, int64_t reserve_ns) {
     if (worker.node.key_waits.firsts(db, key).empty()) return true;
-    if (!worker.locks.try_take_one(shard_of(key_slot(key)))) return false;
+    if (!worker.locks.try_take_one(worker.run.shard_of_key(key))) return false;
     call_first_waiters(worker, db, key, reserve_ns);
     worker.locks.release();
     return true;
@@ -354,6 +354,8 @@ void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& s
     find_keys(spec, args, positions);
     for (const KeyPosition& position : positions)
         wait->keys.emplace_back(args[static_cast<size_t>(position.index)]);
+    if (worker.coordinator != nullptr)
+        for (const std::string& key : wait->keys) wait->shards.push_back(worker.run.shard_of_key(key));
     wait->db = static_cast<DbId>(client.state->db.load());
     wait->protocol = client.reply.protocol();
     wait->user = client.state->user;
@@ -388,7 +390,7 @@ void pass_call_on(WorkerCore& worker, std::shared_ptr<KeyWait> wait) {
 }
 
 void call_under_locks(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
-    if ((spec.flags & (kInternal | kTransactionStep)) == kInternal) return;
+    if (is_housekeeping(spec)) return;
     worker.frame.close();
     auto& ready = worker.run.ready;
     const std::shared_ptr<KeyWait> own = std::exchange(client.called_wait, nullptr);
@@ -398,7 +400,7 @@ void call_under_locks(WorkerCore& worker, ClientCore& client, const CommandSpec&
     std::set<std::pair<DbId, std::string>> seen;
     for (auto& noted : std::exchange(ready, {})) {
         if (!seen.insert(noted).second) continue;
-        if (worker.locks.holds(shard_of(key_slot(noted.second))))
+        if (worker.locks.holds(worker.run.shard_of_key(noted.second)))
             call_first_waiters(worker, noted.first, noted.second, kReservationNs);
         else
             ready.push_back(std::move(noted));

@@ -13,11 +13,12 @@
 namespace torc {
 namespace {
 
-bool is_expired(const NodeCore& node, DbId db, std::string_view key, int64_t now_ms) {
-    Store& store = *node.store;
-    const Lookup found = node.cluster != nullptr
-                             ? store.lookup(0, make_key_ref(CellName(db, key).view(), store.hash_seed()))
-                             : store.lookup(store.physical_db(db), make_key_ref(key, store.hash_seed()));
+bool is_expired(const RunningCommand& run, DbId db, std::string_view key, int64_t now_ms) {
+    Store& store = run.store;
+    const Lookup found =
+        run.cells != nullptr
+            ? store.lookup(0, make_key_ref(run.colocation.rules.name_of(db, key).view(), store.hash_seed()))
+            : store.lookup(store.physical_db(db), make_key_ref(key, store.hash_seed()));
     if (found.state != Lookup::State::resident) return false;
     if (found.record->type() == ValueType::cell) {
         const auto cell = CellView::parse(found.record->value());
@@ -53,9 +54,9 @@ bool prepare_queue(NodeView& node, ClientState& client) {
            });
 }
 
-bool TransactionRunner::expired_since(const ClientState& client, int64_t now_ms) const {
-    return std::ranges::any_of(client.watch->keys, [&](const WatchState::Key& key) {
-        return !key.expired && is_expired(node_, key.table_db, key.name, now_ms);
+bool TransactionRunner::expired_since(const ClientCore& client, int64_t now_ms) {
+    return std::ranges::any_of(client.state->watch->keys, [&](const WatchState::Key& key) {
+        return !key.expired && is_expired(client.worker.run, key.table_db, key.name, now_ms);
     });
 }
 
@@ -65,7 +66,7 @@ void TransactionRunner::exec(Call& call) {
     // A session whose watches went with its link, or its node's last run.
     const bool unwatched = state.watch == nullptr && client.cluster.request.must_watch;
     if (unwatched ||
-        (state.watch != nullptr && (state.watch->dirty.load() || expired_since(state, call.now_ms)))) {
+        (state.watch != nullptr && (state.watch->dirty.load() || expired_since(client, call.now_ms)))) {
         call.reply.null_array();
         return;
     }
@@ -83,12 +84,13 @@ void TransactionRunner::watch(Call& call, std::string_view key) {
     const auto db = static_cast<DbId>(state.db.load());
     const auto same = [&](const WatchState::Key& watched) { return watched.db == db && watched.name == key; };
     if (std::ranges::any_of(state.watch->keys, same)) return;
-    const DbId table_db = node_.clients.core_of(state).worker.run.databases.stored(db);
-    const bool expired = is_expired(node_, table_db, key, call.now_ms);
+    const RunningCommand& run = node_.clients.core_of(state).worker.run;
+    if (run.colocation.is_moving(key)) state.watch->dirty = true;  // it may change under its other name
+    const DbId table_db = run.databases.stored(db);
+    const bool expired = is_expired(run, table_db, key, call.now_ms);
     state.watch->keys.push_back({db, std::string(key), expired, table_db});
     state.watched_bytes += key.size() + sizeof(WatchState::Key);
-    const ShardId shard = make_key_ref(key, node_.store->hash_seed()).shard();
-    node_.watches.add(shard, table_db, key, expired, state.watch);
+    node_.watches.add(run.shard_of_key(key), table_db, key, expired, state.watch);
     state.watched_keys.store(static_cast<unsigned>(state.watch->keys.size()));
 }
 

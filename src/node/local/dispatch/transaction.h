@@ -27,7 +27,7 @@ class TransactionRunner final : public Transactions {
     bool spoiled(const ClientState& client) const override;
 
   private:
-    bool expired_since(const ClientState& client, int64_t now_ms) const;
+    static bool expired_since(const ClientCore& client, int64_t now_ms);
 
     NodeCore& node_;
 };

@@ -22,8 +22,7 @@ namespace workspace_run_cc {
 /// The sequence numbers of new stream ids depend on the node that coordinates the key.
 uint64_t least_sequence(Workspace& workspace, DbId db, const CommandSpec& spec, Args args) {
     if ((spec.categories & kCatStream) == 0 || one_key_position(spec) != 1) return 0;
-    const FetchedData::Key* const base =
-        workspace.key(workspace.terms().ring.state().databases.name_of(db, args[1]).view()).base;
+    const FetchedData::Key* const base = workspace.key(db, args[1]).base;
     return base != nullptr ? base->least_sequence : 0;
 }
 

@@ -33,7 +33,8 @@ Result<void> store_ring_numbering(const NodeCore& node) {
     if (node.cluster == nullptr) return {};
     const auto ring = node.cluster->topology()->ring;
     if (ring->state().cluster_id == 0) return {};
-    return store_numbering(node.environment.disk, node.config.text("dir"), ring->state().databases);
+    return store_numbering(node.environment.disk, node.config.text("dir"), ring->state().databases,
+                           ring->state().colocation.has_had_rules());
 }
 
 }  // namespace

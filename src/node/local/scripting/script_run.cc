@@ -152,12 +152,17 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     if (!find_keys(spec, words, positions)) return {};
     if (ring.state().members.empty()) return "CLUSTERDOWN This node has not joined a cluster yet";
     const std::vector<KeyRef>& declared = client_.worker.run.known;
+    const auto key_at = [words](const KeyPosition& position) {
+        return words[static_cast<size_t>(position.index)];
+    };
+    if (std::ranges::any_of(
+            positions, [&](std::string_view key) { return ring.state().colocation.is_moving(key); }, key_at))
+        return refuse_other_slots("ERR A key that the script doesn't declare is moving to another slot");
     if (ring.has_levels() && !(declared.empty() && client_.worker.coordinator->has_transactions()))
         if (const std::string_view why = refusal_for_level(spec, words); !why.empty())
             return why == kKeyOfOtherGroup ? refuse_other_slots(why) : std::string(why);
     const auto is_with_declared = [&](const KeyPosition& position) {
-        return !declared.empty() &&
-               key_slot(words[static_cast<size_t>(position.index)]) == declared.front().slot;
+        return !declared.empty() && ring.slot_of(key_at(position)) == declared.front().slot;
     };
     if (ring.decides_as_one()) return {};
     if (patterns_leave_slot(spec, words) && client_.worker.coordinator->reaches_other_slots())
@@ -173,8 +178,7 @@ bool ScriptRun::uses_undeclared_keys(const CommandSpec& spec, Args words) const 
     if (!find_keys(spec, words, positions)) return false;
     for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
         for (const KeyPosition& position : positions) {
-            const CellName name =
-                client_.worker.run.databases.name_of(db, words[static_cast<size_t>(position.index)]);
+            const CellName name = client_.worker.run.name_of(db, words[static_cast<size_t>(position.index)]);
             if (std::ranges::count(client_.worker.run.known, name.view(), &KeyRef::bytes) == 0) return true;
         }
     }
@@ -185,7 +189,7 @@ bool ScriptRun::uses_undeclared_keys(const CommandSpec& spec, Args words) const 
 std::string_view ScriptRun::refusal_for_level(const CommandSpec& spec, Args words) const {
     const auto& cells = static_cast<const CellKeyspace&>(*client_.worker.keyspaces[0]);
     for (const KeyPosition& position : client_.worker.key_positions) {
-        const CellName name(0, words[static_cast<size_t>(position.index)]);
+        const CellName name = client_.worker.run.name_of(0, words[static_cast<size_t>(position.index)]);
         const std::string_view why = cells.refusal_of_undeclared(name.view(), (spec.flags & kWrite) != 0);
         if (!why.empty()) return why;
     }
@@ -283,7 +287,7 @@ bool ScriptRun::meets_locked_key(const CommandSpec& spec, Args words) const {
     if (!find_keys(spec, words, positions)) return false;
     for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
         for (const KeyPosition& position : positions) {
-            const CellName name = run.databases.name_of(db, words[static_cast<size_t>(position.index)]);
+            const CellName name = run.name_of(db, words[static_cast<size_t>(position.index)]);
             if (is_locked_cell(run, name.view(), spec.key_pattern != nullptr)) return true;
         }
     }

@@ -373,6 +373,7 @@ BatchCommands commands_of_batch(const ChangeBatch& batch, const BatchTerms& term
     BatchCommands result;
     for (const ChangeJournal::Shard& shard : batch.shards()) {
         for (const auto& [name, change] : shard.cells) {
+            if (terms.rules.is_misplaced(name)) continue;  // the tombstone of a key that has moved
             if (terms.uses_deltas && add_as_deltas(name, change, terms, result.draft)) continue;
             const int64_t start_ns = change.pages ? clock.monotonic_ns() : 0;
             if (!add_whole_cell(change, KeyCommands(result.draft, terms, name))) {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "cluster/wire/colocation_rules.h"
 #include "cluster/wire/database_numbers.h"
 #include "node/local/psync/change_draft.h"
 #include "node/peers/cell_feed/change_journal.h"
@@ -18,6 +19,7 @@ struct BatchTerms {
     ReplicaDialect dialect;
     bool uses_deltas = true;  // false: each value is sent whole, whatever version a replica has
     DatabaseNumbers databases = {}, next_databases = {};  // on the replicas, before and after the batch
+    ColocationRules rules = {};
 };
 
 struct BatchCommands {

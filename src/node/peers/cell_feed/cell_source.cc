@@ -89,7 +89,7 @@ Result<void> CellSource::admits_replica() const {
     if (const auto keeps = check_keeps_all_keys(*node_.cluster); !keeps)
         return fail(ErrorKind::refused, "ERR " + keeps.error().message);
     // Redis keeps its data on this error, and tries again.
-    if (!is_copy_in_sync(*node_.cluster))
+    if (!is_copy_in_sync(*node_.cluster) || node_.cluster->topology()->ring->state().colocation.is_changing())
         return fail(ErrorKind::busy, "NOMASTERLINK this node is catching up with the cluster");
     return {};
 }
@@ -210,7 +210,8 @@ void CellSource::send_batch() {
 bool CellSource::publish(const ChangeBatch& batch, const Epoch& taken, const DatabaseNumbers& numbers,
                          bool uses_deltas) {
     const Clock& clock = node_.environment.clock;
-    const BatchTerms terms{node_.followers.dialect(), uses_deltas, sent_numbers(), numbers};
+    const BatchTerms terms{node_.followers.dialect(), uses_deltas, sent_numbers(), numbers,
+                           node_.cluster->topology()->ring->state().colocation.rules};
     const BatchCommands commands = commands_of_batch(batch, terms, clock);
     rests_until_ns_ =
         clock.monotonic_ns() + std::min(kRestPerLargeValues * commands.large_values_ns, kMaxBatchRestNs);

@@ -1,0 +1,116 @@
+#include "node/transactions/rule_proposer.h"
+
+#include "control/control_plane.h"
+#include "engine/key_cursor.h"
+#include "repl/paged/paged_cell.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kLearningWindowMs = 4000;
+/// Each change walks all keys and ends the terms of all groups. So the pause after a proposal doubles up to
+/// this, and starts again after four times as long without one.
+constexpr int64_t kMaxProposalPauseMs = 300'000;
+
+}  // namespace
+
+void sample_transaction(const ExecutorParts& parts, const FetchedData& fetched, const WatchedKeys* watched) {
+    const Colocation& colocation = parts.peers.plans.ring().state().colocation;
+    TransactionSampler& sampler = parts.peers.cluster.transactions->sampler;
+    const size_t count = fetched.keys().size() + (watched != nullptr ? watched->versions.size() : 0);
+    if (!colocation.learns || colocation.is_changing() || fetched.listings() != 0 || count < 2 ||
+        count > TransactionSampler::kMaxKeysPerSample || !sampler.count())
+        return;
+    SampledKeys keys;
+    // No pattern is longer, so the rest of a key makes no difference.
+    const auto entry_of = [&](std::string_view key) -> uint64_t& {
+        return keys[std::string(key.substr(0, RulePattern::kMaxBytes + 1))];
+    };
+    for (const auto& [name, key] : fetched.keys())
+        entry_of(split_cell_name(name).key) = key.cell.empty() ? 0 : cell_weight(key.cell);
+    if (watched != nullptr)
+        for (const auto& [key, versions] : watched->versions) (void)entry_of(key.second);
+    if (keys.size() > 1) sampler.add(std::move(keys));
+}
+
+void RuleProposer::count_ordinary_command(const RouteInput& in) const {
+    // This node sees only its share of the commands of other nodes' clients.
+    const uint64_t weight = in.is_from_client() ? 1 : parts_.peers.plans.ring().state().members.size();
+    parts_.rules.for_each_key(in, [&](std::string_view key) {
+        for (auto& [prefix, uses] : *uses_)
+            if (key.starts_with(prefix)) uses.fetch_add(weight, std::memory_order_relaxed);
+    });
+}
+
+void RuleProposer::on_timer() {
+    is_window_spoiled_ |= parts_.peers.plans.ring().state().colocation.is_changing();
+    if (parts_.worker.index == 0 && parts_.peers.clock.now_ms() >= window_end_ms_) end_window();
+    uses_ = parts_.peers.cluster.transactions->sampler.prefix_uses();
+}
+
+void RuleProposer::end_window() {
+    window_end_ms_ = parts_.peers.clock.now_ms() + kLearningWindowMs;
+    TransactionSampler& sampler = parts_.peers.cluster.transactions->sampler;
+    const SampleWindow window = sampler.end_window();
+    const RingTable& ring = parts_.peers.plans.ring();
+    if (!ring.has_transactions() || ring.state().has_several_datacenters()) {
+        learner_ = {};
+    } else if (!std::exchange(is_window_spoiled_, false)) {
+        std::map<std::string, uint64_t> bytes;
+        propose(learner_.end_window(window, ring, [&](const std::string& prefix) {
+            if (bytes.empty()) bytes = bytes_of_prefixes();
+            return RuleLearner::PrefixFacts{bytes.at(prefix), uses_->at(prefix).load()};
+        }));
+    }
+    const auto uses = std::make_shared<PrefixUses>();
+    for (const std::string& prefix : learner_.candidate_prefixes()) uses->try_emplace(prefix, 0);
+    sampler.set_prefix_uses(uses->empty() ? nullptr : uses);
+}
+
+void RuleProposer::propose(std::vector<ColocationRule> rules) {
+    const Topology& topology = parts_.peers.plans.topology();
+    const int64_t now_ms = parts_.peers.clock.now_ms();
+    if (rules.empty() || now_ms - proposed_ms_ < pause_ms_ || topology.ring->state().move ||
+        !topology.everybody_is_up(parts_.peers.cluster.self))
+        return;
+    if (now_ms - std::exchange(proposed_ms_, now_ms) > 4 * kMaxProposalPauseMs) pause_ms_ = 0;
+    pause_ms_ = std::clamp(2 * pause_ms_, kLearningWindowMs, kMaxProposalPauseMs);
+    parts_.worker.node.control->level_changes().add(
+        {.kind = LevelChange::Kind::colocate, .edit = {std::move(rules)}});
+}
+
+/// Estimates the data under each counted prefix from its share of the keys in memory, in some slots of this
+/// node.
+std::map<std::string, uint64_t> RuleProposer::bytes_of_prefixes() const {
+    constexpr uint64_t kEnoughKeys = 4096;
+    const ClusterCore& cluster = parts_.peers.cluster;
+    const RingTable& ring = parts_.peers.plans.ring();
+    Store& store = parts_.peers.local.store();
+    ShardSet typical = ring.owned(cluster.self);
+    for (const ColocationRule& rule : ring.state().colocation.rules.all()) typical.reset(shard_of(rule.slot));
+
+    std::map<std::string, uint64_t> found;
+    for (const auto& [prefix, uses] : *uses_) found[prefix] = 0;
+    uint64_t keys = 0, bytes = 0;
+    const auto count = [&](const WalkedKey& key) {
+        if (!key.has_name()) return;
+        ++keys;
+        for (auto& [prefix, matches] : found)
+            matches += split_cell_name(key.key).key.starts_with(prefix) ? 1 : 0;
+    };
+    for_each_shard(typical, [&](ShardId shard) {
+        bytes += static_cast<uint64_t>(std::max<int64_t>(cluster.cells[shard].bytes.load(), 0));
+        const auto slot = static_cast<SlotId>(shard * kSlotsPerShard);
+        // A slot with the keys of a busy hash tag would stall this thread.
+        if (keys >= kEnoughKeys ||
+            cluster.cells[shard].slot_keys[0].load() > int64_t{16} * int64_t{kEnoughKeys})
+            return;
+        if (const std::unique_lock guard(store.shard_lock(shard), std::try_to_lock); guard)
+            KeyCursor(store).walk_index(slot, count);
+    });
+    for (auto& [prefix, amount] : found)
+        amount = keys == 0 ? 0 : bytes / typical.count() * kShards / keys * amount;
+    return found;
+}
+
+}  // namespace torc
