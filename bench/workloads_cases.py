@@ -106,12 +106,12 @@ def fan_out(server: Node, count: int) -> Latency:
     return result_of(publishers)
 
 
-def bullmq(server: Node, count: int) -> Latency:
+def bullmq(server: Node, count: int, queues: int = 1) -> Latency:
     """The latency is that of adding a job."""
     packages = os.path.join(CLIENT_TESTS, "consumers")
     subprocess.run([os.path.join(CLIENT_TESTS, "install_node_packages"), packages], check=True, stdout=sys.stderr)
-    done = subprocess.run(["node", os.path.join(HERE, "bullmq_load.mjs"), packages, str(server.port), str(count)],
-                          check=True, stdout=subprocess.PIPE, timeout=300)
+    done = subprocess.run(["node", os.path.join(HERE, "bullmq_load.mjs"), packages, str(server.port), str(count),
+                           str(queues)], check=True, stdout=subprocess.PIPE, timeout=300)
     return percentiles(json.loads(done.stdout))
 
 
