@@ -18,12 +18,13 @@ if(NOT TORC_TEST_BUILD STREQUAL "release")
   set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
       RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
       TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5
-      VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.* Linearizable/KeyMoves.* ScaleOut.*)
+      VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.* Linearizable/KeyMoves.*)
 endif()
 if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
        StoreTest.*AgainstAModel*)
 endif()
+list(APPEND left_out ScaleOut.*)  # it is a test of its own
 list(JOIN left_out ":" left_out)
 
 # Under a sanitizer each of these takes four seconds or more, so only `scripts/test --full` runs them.
@@ -43,6 +44,7 @@ set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAl
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
     SentinelOnARing.* */CrossShard.ALevel* */CrossShard.AFrozen* */CrossShard.*ACoordinatorDies* GrownRing.*
+    */KeyMoves.Blocked* */KeyMoves.Caching*
     */KeyMoves.AList* */KeyMoves.Walks* */KeyMoves.TheRing* */KeyMoves.KeysReturn* */KeyMoves.Values*
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
@@ -128,6 +130,7 @@ foreach(folder base tls resp client types rdb import export tools verify script 
   torc_test(NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan BY_DEFAULT asan
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
+torc_test(FULL NAME unit.scale_out LABELS sim TIMEOUT 1800 COMMAND sim_test --gtest_filter=ScaleOut.*)
 if(TARGET vopr)
   # Whole clusters under seeds that the commit chooses, as many as there's time for.
   torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --commit-seeds 1000 --for 30 --jobs 1)

@@ -13,6 +13,8 @@ class RulePlan {
 
     /// Adds nothing if some of the group's keys must stay where they are.
     void add(const std::set<RulePattern>& patterns, const KeyGroup& group) {
+        constexpr size_t kMaxTriedRules = 256;  // each copies the table, on a thread that serves clients
+        if (tried_rules_ >= kMaxTriedRules) return;
         const SlotId slot = slot_for(patterns, group);
         const auto is_too_large = [&](const auto& key) {
             return key.second > RuleLearner::kMaxKeyBytes && ring_.slot_of(key.first) != slot;
@@ -20,9 +22,10 @@ class RulePlan {
         if (std::ranges::any_of(group.recurring, is_too_large)) return;
         ColocationRules next = rules_;
         for (const RulePattern& keys : with_partners(patterns, slot)) {
-            const bool may_move =
-                !keys.is_prefix || (patterns.contains(keys) && is_worth_moving(keys.text, group));
-            if (!may_move || covers_manual_rule(keys) || !next.add({keys, slot, generation_})) return;
+            ++tried_rules_;
+            if (covers_fixed_rule(keys, slot) || (keys.is_prefix && !is_worth_moving(keys.text, group)) ||
+                !next.add({keys, slot, generation_}))
+                return;
         }
         rules_ = next;
     }
@@ -97,9 +100,11 @@ class RulePlan {
         return facts.bytes <= RuleLearner::kMaxPrefixBytes && facts.ordinary_uses <= 2 * group.key_uses;
     }
 
-    bool covers_manual_rule(const RulePattern& keys) const {
+    /// Manual rules stay as they are. A prefix keeps its slot, because it may have grown to any size there.
+    bool covers_fixed_rule(const RulePattern& keys, SlotId slot) const {
         return std::ranges::any_of(rules_.all(), [&](const ColocationRule& rule) {
-            return rule.learned_in == 0 && keys.covers(rule.keys);
+            return keys.covers(rule.keys) &&
+                   (rule.learned_in == 0 || (rule.keys.is_prefix && rule.slot != slot));
         });
     }
 
@@ -107,6 +112,7 @@ class RulePlan {
     const RuleLearner::FactsOf& facts_of_;
     ColocationRules rules_ = ring_.state().colocation.rules;
     const uint64_t generation_ = ring_.state().colocation.generation + 1;
+    size_t tried_rules_ = 0;
 };
 
 }  // namespace

@@ -184,6 +184,35 @@ TEST_P(KeyMoves, BlockedClientsAndWatchesFollowTheirKeys) {
     }
 }
 
+TEST_P(KeyMoves, BlockedClientsAreCalledInOrderUnderEitherName) {
+    ask(0, "XADD " + x_ + " 1-1 f v");
+    begin_change();
+    cluster_.crash(3);  // so the stream keeps its old name, while a new list gets the new one
+    cluster_.run_for(10 * kS);
+    ASSERT_EQ(core(1).cells[shard_of(key_slot(x_))].keys, 1);
+    const Connection reader = connect(0);
+    write(reader, {"XREAD BLOCK 0 STREAMS " + x_ + " $"});
+    std::vector<Connection> consumers;
+    for (const unsigned machine : {4U, 0U, 1U}) {
+        write(consumers.emplace_back(connect(machine)), {"BLPOP key:list 0"});
+        cluster_.run_for(70 * kMs);
+    }
+    ask(connect(2), {"XADD " + x_ + " 2-2 f v", "RPUSH key:list 0 1 2"});
+    EXPECT_THAT(read(reader, 200 * kMs), testing::HasSubstr("2-2"));
+    for (size_t i = 0; i < consumers.size(); ++i)
+        EXPECT_THAT(read(consumers[i], 200 * kMs), testing::EndsWith(bulk(std::to_string(i))));
+}
+
+TEST_P(KeyMoves, CachingClientsHearOfWritesButNotOfMoves) {
+    const Connection client = connect(0);
+    ask(client, {"HELLO 3", "CLIENT TRACKING ON BCAST NOLOOP", "SET " + x_ + " 1"});
+    begin_change();
+    settle();
+    EXPECT_EQ(read(client, 100 * kMs), "");
+    ask(3, "INCR " + x_);
+    EXPECT_EQ(read(client), ">2\r\n" + bulk("invalidate") + "*1\r\n" + bulk(x_));
+}
+
 TEST_P(KeyMoves, WalksSeeEveryKey) {
     const Connection client = connect(0);
     std::string mset = "MSET " + x_ + " 1";
@@ -208,6 +237,7 @@ TEST_P(KeyMoves, WalksSeeEveryKey) {
     cluster_.crash(3);  // the move stalls
     cluster_.run_for(10 * kS);
     ASSERT_TRUE(ring(0).colocation.moves_keys());
+    EXPECT_GE(reply_tree(ask(client, {"SCAN 0 COUNT 500"})).items.at(1).items.size(), 60);
     EXPECT_EQ(ask(client, {"DBSIZE"}), ":60\r\n");
     EXPECT_EQ(reply_tree(ask(client, {"KEYS *"})).items.size(), 60);
     EXPECT_EQ(ask(client, {"FLUSHALL"}), "+OK\r\n");
@@ -217,6 +247,7 @@ TEST_P(KeyMoves, WalksSeeEveryKey) {
 
 TEST_P(KeyMoves, KeysReturnIfTheirNewSlotHasNoRoom) {
     ask(0, "RPUSH " + x_ + " a b");
+    ask(0, "SET " + home_ + " 1");  // an empty node is below any limit
     ASSERT_EQ(ask(2, "CONFIG SET maxmemory-policy noeviction maxmemory 1"), "+OK\r\n");
     cluster_.run_for(2 * kS);
     begin_change();

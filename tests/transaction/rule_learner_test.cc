@@ -111,6 +111,12 @@ TEST_F(RuleLearning, ALargeKeyStaysInPlace) {
     EXPECT_EQ(slot_of("a"), key_slot("b"));
 }
 
+TEST_F(RuleLearning, APrefixKeepsItsSlot) {
+    learn(100, jobs(2));
+    learn(100, always({"bull:q0:wait", "bull:q1:wait"}));
+    EXPECT_NE(slot_of("bull:q0:wait"), slot_of("bull:q1:wait"));
+}
+
 TEST_F(RuleLearning, GroupsMergeAsWholesAndManualRulesStay) {
     apply({{{{"manual"}, 1}, {{"other"}, 2}}});
     learn(100, always({"a", "b"}));

@@ -50,9 +50,10 @@ Result<void> ColocationRules::add(ColocationRule rule) {
     if (!rule.keys.is_valid())
         return fail(
             ErrorKind::invalid,
-            fmt::format("a pattern is a key, or a prefix followed by '*'. It has 1 to {} bytes, without a "
-                        "'{{' or another '*'",
-                        RulePattern::kMaxBytes));
+            fmt::format(
+                "a pattern is a key, or a prefix followed by '*'. Either has 1 to {} bytes, without a "
+                "'{{' or another '*'",
+                RulePattern::kMaxBytes));
     if (const ColocationRule* const present = covering(rule.keys)) {
         if (present->slot == rule.slot) return {};
         if (present->keys != rule.keys)
@@ -63,8 +64,9 @@ Result<void> ColocationRules::add(ColocationRule rule) {
     std::vector<ColocationRule> rules(all().begin(), all().end());
     std::erase_if(rules, [&](const ColocationRule& each) { return rule.keys.covers(each.keys); });
     if (rules.size() == kMaxRules) {
+        // Single keys go first, since names with a date or a counter soon fall out of use.
         const auto oldest = std::ranges::min_element(rules, {}, [](const ColocationRule& each) {
-            return each.learned_in == 0 ? UINT64_MAX : each.learned_in;
+            return std::tuple(each.learned_in == 0, each.keys.is_prefix, each.learned_in);
         });
         if (oldest->learned_in == 0)
             return fail(ErrorKind::refused, fmt::format("a ring has at most {} rules", kMaxRules));

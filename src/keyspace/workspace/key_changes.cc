@@ -101,8 +101,10 @@ void restate_siblings(Workspace& workspace, std::string_view key, const CellView
     for (size_t i = values.size(); i-- > 0;) {
         if (types[i] != cell.type()) continue;
         const std::string text = is_json ? text_of_stored_json(values[i]) : values[i];
-        is_json&& entry.commands.empty() ? send({"json.set", key, "$", text})
-                                         : send({"torc.set", key, text, "context", kEmptyContext});
+        if (is_json && entry.commands.empty())
+            send({"json.set", key, "$", text});
+        else
+            send({"torc.set", key, text, "context", kEmptyContext});
     }
     if (cell.key_expire_at_ms() != kNoExpiry)
         send({"pexpireat", key, std::to_string(cell.key_expire_at_ms())});

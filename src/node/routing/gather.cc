@@ -80,7 +80,8 @@ std::optional<std::string> Gather::combine_by_kind() const {
         case GatherKind::together:
             return distinct_elements();
         case GatherKind::pages:
-            return combine_scans(replies(), parts_.front().places.at(0), parts_.front().places.at(1), rules_);
+            return combine_scans(replies(), parts_.front().places.at(0), parts_.front().places.at(1),
+                                 colocation_);
         case GatherKind::key_counts:
             return combine_key_counts(replies());
         case GatherKind::any:

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random/rng.h"
-#include "cluster/wire/colocation_rules.h"
+#include "cluster/wire/colocation.h"
 #include "commands/command.h"
 #include "node/local/clients/reply_queue.h"
 
@@ -26,7 +26,7 @@ class Gather : public std::enable_shared_from_this<Gather> {
     /// part(). The first part of GatherKind::pages has the two slots of combine_scans() as its places.
     size_t expect(std::vector<size_t> places = {});
     /// GatherKind::pages needs the slots of the keys.
-    void use_rules(ColocationRules rules) { rules_ = std::move(rules); }
+    void use_slots_of(Colocation colocation) { colocation_ = std::move(colocation); }
     void seed(uint64_t random) { rng_ = Rng(random); }
     /// The whole is an error when the parts' replies are larger than this together.
     void bound(size_t most_bytes) { room_bytes_ = most_bytes; }
@@ -59,7 +59,7 @@ class Gather : public std::enable_shared_from_this<Gather> {
     const ReplyTicket ticket_;
     std::vector<Part> parts_;
     std::shared_ptr<void> mark_;
-    ColocationRules rules_;
+    Colocation colocation_;
     size_t missing_ = 0;
     size_t room_bytes_ = SIZE_MAX;
     bool writes_ = false;

@@ -72,10 +72,8 @@ Routed KeylessRouter::route_by_cursor(const RouteInput& in) {
     if (!has_linearizable_cells(peers_.plans.ring()) && peers_.cluster.placement.is_plain() &&
         plan.best >= 0 && plan.replicas[static_cast<size_t>(plan.best)].settled)
         node = remote_coordinator_of(plan) == 0 ? peers_.cluster.self : 0;
-    // A cursor within a slot shows that the keys lie close together. A moving key's name doesn't tell its
-    // slot.
-    const bool looks_ahead = in.spec().gather == GatherKind::pages && cursor->position == 0 &&
-                             !peers_.plans.ring().state().colocation.is_changing();
+    // A cursor within a slot shows that the keys lie close together.
+    const bool looks_ahead = in.spec().gather == GatherKind::pages && cursor->position == 0;
     return scan_from(in, shard, node, looks_ahead ? end_of_scan(in, shard) : shard + 1U);
 }
 
@@ -145,7 +143,7 @@ std::vector<ForwardedRequest> KeylessRouter::requests_for(const Shares& shares, 
 Routed KeylessRouter::gather(const RouteInput& in, std::vector<ForwardedRequest> parts,
                              std::vector<size_t> places) {
     const auto whole = forwarder_.begin_gather(in.client, in.spec().gather);
-    whole->use_rules(peers_.plans.ring().state().colocation.rules);
+    whole->use_slots_of(peers_.plans.ring().state().colocation);
     for (ForwardedRequest& part : parts)
         forwarder_.bind_part(in.client, whole, whole->expect(std::exchange(places, {})), part);
     for (ForwardedRequest& part : parts) forwarder_.send(std::move(part));

@@ -42,7 +42,7 @@ class CrossShardRouting {
     virtual ~CrossShardRouting() = default;
     virtual std::optional<Routed> route(const RouteInput& in) = 0;
 
-    /// Otherwise it sees commands with one key only while co-location rules change.
+    /// If set, route() gets commands with one key too, as it does while co-location rules change.
     bool wants_single_keys = false;
 };
 

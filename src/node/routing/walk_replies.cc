@@ -35,7 +35,7 @@ uint64_t cursor_of_page(const ReplyTree& page) {
 }  // namespace
 
 std::string combine_scans(std::span<const std::string_view> replies, uint64_t first_slot, uint64_t end_slot,
-                          const ColocationRules& rules) {
+                          const Colocation& colocation) {
     std::vector<ReplyTree> pages(replies.size());
     std::ranges::transform(replies, pages.begin(), reply_tree);
     if (std::ranges::any_of(pages, [](const ReplyTree& page) { return page.items.size() != 2; }) ||
@@ -58,7 +58,9 @@ std::string combine_scans(std::span<const std::string_view> replies, uint64_t fi
     std::vector<std::string_view> keys;
     for (const ReplyTree& page : pages)
         for (const ReplyTree& key : page.items[1].items)
-            if (rules.slot_of(key.text) <= last_slot) keys.emplace_back(key.text);
+            if (colocation.rules.slot_of(key.text) <= last_slot ||
+                colocation.other_slot_of(key.text).value_or(kSlots) <= last_slot)
+                keys.emplace_back(key.text);
     Buffer bytes;
     ReplyWriter reply(bytes);
     reply.array(2);

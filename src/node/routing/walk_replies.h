@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include "cluster/wire/colocation_rules.h"
+#include "cluster/wire/colocation.h"
 
 namespace torc {
 
@@ -14,7 +14,7 @@ namespace torc {
 /// together have scanned the slots [first_slot, end_slot). The result goes up to the lowest cursor at which a
 /// node has stopped, and leaves out the keys beyond it.
 std::string combine_scans(std::span<const std::string_view> replies, uint64_t first_slot, uint64_t end_slot,
-                          const ColocationRules& rules);
+                          const Colocation& colocation);
 
 /// The first reply is this node's INFO. Its keyspace section is replaced by the sum of those in the others.
 std::string combine_key_counts(std::span<const std::string_view> replies);

@@ -46,14 +46,7 @@ void BlockedCommand::hide_other_types(Workspace& workspace, DbId db) const {
 void BlockedCommand::enqueue(std::vector<StepKey> keys, bool is_linearizable,
                              std::function<void(bool)> done) {
     is_called_->store(false);
-    // A coordinator calls the waiters of a moving key for only one of its names.
-    constexpr int64_t kMovingKeyPollMs = 100;
-    const Colocation& colocation = parts_.peers.plans.ring().state().colocation;
-    const auto is_moving = [&](const StepKey& key) {
-        return colocation.is_moving(split_cell_name(key.name).key);
-    };
-    renew_at_ms_ =
-        port_->now_ms() + (std::ranges::any_of(keys, is_moving) ? kMovingKeyPollMs : RemoteWaits::kRenewalMs);
+    renew_at_ms_ = port_->now_ms() + RemoteWaits::kRenewalMs;
     topology_version_ = parts_.peers.plans.topology().version;
     steps_ = steps_by_shard(StepKind::read, std::move(keys));
     for (ShardStep& step : steps_) {

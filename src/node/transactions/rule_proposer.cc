@@ -8,8 +8,8 @@ namespace torc {
 namespace {
 
 constexpr int64_t kLearningWindowMs = 4000;
-/// Each change walks all keys and ends the terms of all groups. So the pause after a proposal doubles up to
-/// this, and starts again after four times as long without one.
+/// Each change walks all keys and ends the terms of all consensus groups. So the pause after a proposal
+/// doubles up to this, and starts again after four times as long without one.
 constexpr int64_t kMaxProposalPauseMs = 300'000;
 
 }  // namespace
@@ -57,26 +57,51 @@ void RuleProposer::end_window() {
         learner_ = {};
     } else if (!std::exchange(is_window_spoiled_, false)) {
         std::map<std::string, uint64_t> bytes;
-        propose(learner_.end_window(window, ring, [&](const std::string& prefix) {
+        const auto facts_of = [&](const std::string& prefix) {
             if (bytes.empty()) bytes = bytes_of_prefixes();
-            return RuleLearner::PrefixFacts{bytes.at(prefix), uses_->at(prefix).load()};
-        }));
+            const bool may_grow = bytes.at(prefix) <= max_bytes_of_cached_prefix().value_or(UINT64_MAX) / 4;
+            return RuleLearner::PrefixFacts{may_grow ? bytes.at(prefix) : UINT64_MAX,
+                                            uses_->at(prefix).load()};
+        };
+        propose({learner_.end_window(window, ring, facts_of), outgrown_prefixes()});
     }
     const auto uses = std::make_shared<PrefixUses>();
     for (const std::string& prefix : learner_.candidate_prefixes()) uses->try_emplace(prefix, 0);
     sampler.set_prefix_uses(uses->empty() ? nullptr : uses);
 }
 
-void RuleProposer::propose(std::vector<ColocationRule> rules) {
+void RuleProposer::propose(ColocationEdit edit) {
     const Topology& topology = parts_.peers.plans.topology();
     const int64_t now_ms = parts_.peers.clock.now_ms();
-    if (rules.empty() || now_ms - proposed_ms_ < pause_ms_ || topology.ring->state().move ||
+    if ((edit.added.empty() && edit.removed.empty()) || now_ms - proposed_ms_ < pause_ms_ ||
         !topology.everybody_is_up(parts_.peers.cluster.self))
         return;
     if (now_ms - std::exchange(proposed_ms_, now_ms) > 4 * kMaxProposalPauseMs) pause_ms_ = 0;
     pause_ms_ = std::clamp(2 * pause_ms_, kLearningWindowMs, kMaxProposalPauseMs);
     parts_.worker.node.control->level_changes().add(
-        {.kind = LevelChange::Kind::colocate, .edit = {std::move(rules)}});
+        {.kind = LevelChange::Kind::colocate, .edit = std::move(edit)});
+}
+
+/// A cache whose keys share one slot would evict them while the other nodes have room. Nothing if no keys are
+/// evicted.
+std::optional<uint64_t> RuleProposer::max_bytes_of_cached_prefix() const {
+    const auto limit = static_cast<uint64_t>(parts_.worker.live.maxmemory_bytes.load());
+    return limit != 0 && parts_.peers.local.evicts() ? std::optional(limit / 4) : std::nullopt;
+}
+
+std::vector<RulePattern> RuleProposer::outgrown_prefixes() const {
+    const ClusterCore& cluster = parts_.peers.cluster;
+    const RingTable& ring = parts_.peers.plans.ring();
+    const std::optional<uint64_t> max_bytes = max_bytes_of_cached_prefix();
+    std::vector<RulePattern> prefixes;
+    if (!max_bytes || !ring.state().colocation.learns) return prefixes;
+    for (const ColocationRule& rule : ring.state().colocation.rules.all()) {
+        const ShardId shard = shard_of(rule.slot);
+        if (rule.learned_in != 0 && rule.keys.is_prefix && ring.owners(shard).front() == cluster.self &&
+            std::cmp_greater(cluster.cells[shard].bytes - cluster.cells[shard].tombstone_bytes, *max_bytes))
+            prefixes.push_back(rule.keys);
+    }
+    return prefixes;
 }
 
 /// Estimates the data under each counted prefix from its share of the keys in memory, in some slots of this
@@ -108,8 +133,9 @@ std::map<std::string, uint64_t> RuleProposer::bytes_of_prefixes() const {
         if (const std::unique_lock guard(store.shard_lock(shard), std::try_to_lock); guard)
             KeyCursor(store).walk_index(slot, count);
     });
-    for (auto& [prefix, amount] : found)
-        amount = keys == 0 ? 0 : bytes / typical.count() * kShards / keys * amount;
+    // Without a sample, all data may have the prefix.
+    const uint64_t total = typical.none() ? UINT64_MAX : bytes / typical.count() * kShards;
+    for (auto& [prefix, amount] : found) amount = keys == 0 ? total : total / keys * amount;
     return found;
 }
 

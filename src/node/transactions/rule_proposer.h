@@ -23,7 +23,9 @@ class RuleProposer {
 
   private:
     void end_window();
-    void propose(std::vector<ColocationRule> rules);
+    void propose(ColocationEdit edit);
+    std::optional<uint64_t> max_bytes_of_cached_prefix() const;
+    std::vector<RulePattern> outgrown_prefixes() const;
     std::map<std::string, uint64_t> bytes_of_prefixes() const;
 
     ExecutorParts& parts_;

@@ -104,22 +104,27 @@ void StepSender::send(ForwardedRequest request, std::function<void(std::string_v
 /// A moved key may have been on disk for long. A power loss must not keep its deletion and lose its new copy.
 StepPort::OnReply StepSender::after_sync(ShardId shard, StepPort::OnReply on_reply) {
     return [this, shard, on_reply = std::move(on_reply)](const StepReply& reply) {
-        const std::span<const NodeId> owners = peers_.plans.ring().owners(shard);
-        if (reply.is_failure() || owners.empty()) return on_reply(reply);
-        struct Votes {
-            size_t awaited, needed;
+        // Any replica that is up may be one of those that have acknowledged the write.
+        const ShardPlan& plan = peers_.plans.plan(shard);
+        std::vector<NodeId> replicas;
+        for (const Replica& replica : plan.replicas)
+            if (replica.usable) replicas.push_back(replica.id);
+        if (reply.is_failure() || replicas.empty()) return on_reply(reply);
+        struct Tally {
+            size_t awaited, synced;
         };
-        const auto votes = std::make_shared<Votes>(owners.size(), owners.size() / 2 + 1);
-        for (const NodeId owner : owners) {
+        const auto on_answer = [tally = std::make_shared<Tally>(replicas.size(), 0), owners = plan.owners,
+                                on_reply, reply](std::string_view answer) {
+            tally->synced += answer.starts_with('+') ? 1 : 0;
+            if (--tally->awaited == 0)
+                on_reply(2 * tally->synced > owners ? reply : StepReply{StepStatus::in_doubt});
+        };
+        for (const NodeId replica : replicas) {
             ForwardedRequest request;
             request.commands.add({kSyncLogCommand.name});
-            request.node = owner;
+            request.node = replica;
             request.deadline_ms = peers_.clock.now_ms() + kMaxLogSyncMs;
-            send(std::move(request), [votes, on_reply, reply](std::string_view answer) {
-                if (votes->needed == 0) return;
-                if (answer.starts_with('+') && --votes->needed == 0) return on_reply(reply);
-                if (--votes->awaited == 0) on_reply({StepStatus::in_doubt});
-            });
+            send(std::move(request), on_answer);
         }
     };
 }

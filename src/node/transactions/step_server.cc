@@ -176,6 +176,11 @@ StepReply StepServer::apply(Call& call, const ShardStep& step) {
         for (size_t i = 0; i < step.keys.size(); ++i)
             is_exact &= apply_to_key(call, step.keys[i].name, changes->keys[i], may_have_lapsed);
     peers_.local.cells().finish();
+    if (step.moves_keys)  // no value has changed for caching clients
+        std::erase_if(worker_.run.news.changes, [](const KeyChange& change) {
+            using enum KeyChange::What;
+            return change.what == added || change.what == changed || change.what == removed;
+        });
     if (!changes->wakes) worker_.run.ready.clear();
     return {is_exact ? StepStatus::done : StepStatus::partly_applied};
 }

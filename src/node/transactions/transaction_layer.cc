@@ -12,7 +12,7 @@ TransactionLayer::TransactionLayer(WorkerCore& worker, PeerLayer& peers, const C
       server_(worker, peers, waits_),
       sweeper_(worker, peers, sender_),
       executor_{worker, peers, rules, sender_},
-      clearer_(executor_),
+      mover_(executor_),
       proposer_(executor_),
       router_(executor_, router, proposer_) {
     router.set_cross_shard(router_);
@@ -31,7 +31,7 @@ void TransactionLayer::on_timer() {
     sender_.on_timer();
     waits_.on_timer();
     sweeper_.on_timer();
-    clearer_.on_timer();
+    mover_.on_timer();
     proposer_.on_timer();
     router_.wants_single_keys = proposer_.counts_commands();
     for (const auto& [client, transaction] : executor_.transactions) transaction->on_timer();
@@ -44,7 +44,7 @@ void TransactionLayer::on_timer() {
 void TransactionLayer::stop() {
     sender_.stop();
     waits_.stop();
-    clearer_.stop();
+    mover_.stop();
     for (ClientCore* const client : executor_.worker.clients) client->cluster.command.transaction = nullptr;
 }
 

@@ -5,7 +5,7 @@
 
 #include "node/transactions/cross_shard_router.h"
 #include "node/transactions/lock_sweeper.h"
-#include "node/transactions/shard_clearer.h"
+#include "node/transactions/misplaced_key_mover.h"
 #include "node/transactions/step_server.h"
 
 namespace torc {
@@ -29,7 +29,7 @@ class TransactionLayer {
     StepServer server_;
     LockSweeper sweeper_;
     ExecutorParts executor_;
-    ShardClearer clearer_;
+    MisplacedKeyMover mover_;
     RuleProposer proposer_;
     CrossShardRouter router_;
 };

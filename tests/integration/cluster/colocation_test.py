@@ -3,6 +3,7 @@
 
 usage: colocation_test.py SERVER TORC
 """
+import itertools
 import pathlib
 import shutil
 import subprocess
@@ -82,6 +83,23 @@ class Colocation(EndingTestCase):
         colocate(self.nodes, "AUTO", "ON")
         self.assertEqual(learns_within(60), ["a", "b"])
 
+    def test_a_cache_that_outgrows_its_slot_is_spread_again(self):
+        numbers = itertools.count()
+
+        def fill(size):
+            key = f"cache:{next(numbers)}"
+            self.client.pipeline([("MULTI",), ("SET", key, "x" * size), ("SADD", "cache:index", key), ("EXEC",)])
+            return list(rules_of(self.nodes[0]))
+
+        for node in self.nodes:
+            node.call("CONFIG", "SET", "maxmemory", "100mb", "maxmemory-policy", "allkeys-lru")
+        wait_for("the prefix is learned", lambda: [fill(1) for _ in range(5)][-1] == ["cache:*"], 60)
+        for _ in range(3000):
+            fill(10_000)
+        wait_for("its rule is removed", lambda: not rules_of(self.nodes[0]), 60)
+        wait_until_moved(self.nodes)
+        self.assertEqual(self.client.call("EXISTS", *self.client.call("SMEMBERS", "cache:index")), next(numbers))
+
     def test_keys_on_disk_move_and_survive_restarts_and_new_members(self):
         for node in self.nodes:
             node.call("DEBUG", "MERGE-TABLES", timeout=120)
@@ -104,8 +122,8 @@ class Colocation(EndingTestCase):
         self.tool("import", "export.rdb", "--to", address_of(target))
         self.expect_lists(target)
         for sixth in range(7):
-            self.tool("restore", "backup", "--to", address_of(target), "--replace", "--delete-others", "--memory", "256kb",
-                      "--at", int(1000 * (began + (ended - began) * sixth / 6)))
+            self.tool("restore", "backup", "--to", address_of(target), "--replace", "--delete-others",
+                      "--memory", "256kb", "--at", int(1000 * (began + (ended - began) * sixth / 6)))
             self.expect_lists(target)
 
     def test_bgsave_folders_from_before_and_after_a_rule_make_a_cluster(self):

@@ -1,6 +1,7 @@
 #include "node/local/dispatch/serve_waits.h"
 
 #include <algorithm>
+#include <boost/container/static_vector.hpp>
 #include <optional>
 #include <set>
 #include <utility>
@@ -263,12 +264,13 @@ bool call_rest_of_queue(WorkerCore& worker, const KeyWait& silent, const std::st
     return true;
 }
 
-/// On a cluster: see key_waits.h. The key's shard must be locked.
-void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, int64_t reserve_ns) {
+/// On a cluster: see key_waits.h. The slot's shard must be locked.
+void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, SlotId slot,
+                        int64_t reserve_ns) {
     const KeyWaits& waits = worker.node.key_waits;
     Waits firsts = waits.firsts(db, key);
     if (firsts.empty()) return;
-    const CellName name = worker.run.name_of(db, key);
+    const CellName name(worker.run.databases.stored(db), key, slot);
     const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
     const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
     walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
@@ -278,12 +280,21 @@ void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, int
     });
 }
 
+/// The value of a moving key may be in either of two slots.
+boost::container::static_vector<SlotId, 2> slots_with_value(const RunningCommand& run, std::string_view key) {
+    if (const std::optional<SlotId> other = run.colocation.other_slot_of(key))
+        return {run.slot_of(key), *other};
+    return {run.slot_of(key)};
+}
+
 /// Returns false if another thread holds the shard.
 bool lock_and_call(WorkerCore& worker, DbId db, const std::string& key, int64_t reserve_ns) {
     if (worker.node.key_waits.firsts(db, key).empty()) return true;
-    if (!worker.locks.try_take_one(worker.run.shard_of_key(key))) return false;
-    call_first_waiters(worker, db, key, reserve_ns);
-    worker.locks.release();
+    for (const SlotId slot : slots_with_value(worker.run, key)) {
+        if (!worker.locks.try_take_one(shard_of(slot))) return false;
+        call_first_waiters(worker, db, key, slot, reserve_ns);
+        worker.locks.release();
+    }
     return true;
 }
 
@@ -400,10 +411,13 @@ void call_under_locks(WorkerCore& worker, ClientCore& client, const CommandSpec&
     std::set<std::pair<DbId, std::string>> seen;
     for (auto& noted : std::exchange(ready, {})) {
         if (!seen.insert(noted).second) continue;
-        if (worker.locks.holds(worker.run.shard_of_key(noted.second)))
-            call_first_waiters(worker, noted.first, noted.second, kReservationNs);
-        else
-            ready.push_back(std::move(noted));
+        bool is_locked = false;
+        for (const SlotId slot : slots_with_value(worker.run, noted.second)) {
+            if (!worker.locks.holds(shard_of(slot))) continue;
+            call_first_waiters(worker, noted.first, noted.second, slot, kReservationNs);
+            is_locked = true;
+        }
+        if (!is_locked) ready.push_back(std::move(noted));
     }
     if (own != nullptr) worker.node.key_waits.release(*own);
 }

@@ -13,8 +13,8 @@ constexpr int64_t kHistoryGenerationNs = 2'000'000'000;
 constexpr size_t kMaxMergeFilterBytes = size_t{8} << 20;
 constexpr size_t kHistoryOverheadBytes = 160;
 /// A link that is stalled for this long has been closed, so no late report follows.
-constexpr int64_t kOwnWritesSuspensionNs = 10'000'000'000;
-/// A former coordinator reports merges for one margin. The second covers the spread of the change.
+constexpr int64_t kExemptionPauseNs = 10'000'000'000;
+/// A former coordinator reports merges for one margin. Another margin lets the change reach all nodes.
 constexpr int64_t kAfterTopologyChangeNs = 2 * ChangedKeys::kMarginMs * 1'000'000;
 
 }  // namespace
@@ -80,14 +80,14 @@ void MergeFilter::note_late_reader(std::string_view key) {
 
 void MergeFilter::suspend(int64_t now_ns) {
     const std::lock_guard guard(mutex_);
-    suspended_until_ns_ = now_ns + kOwnWritesSuspensionNs;
+    suspended_until_ns_ = now_ns + kExemptionPauseNs;
 }
 
 void MergeFilter::note_unanswered(uint64_t total, int64_t now_ns) {
     const std::lock_guard guard(mutex_);
     if (total <= unanswered_) return;
     unanswered_ = total;
-    suspended_until_ns_ = now_ns + kOwnWritesSuspensionNs;
+    suspended_until_ns_ = now_ns + kExemptionPauseNs;
 }
 
 bool MergeFilter::was_read_before(const Merge& merge, const Write& write) {

@@ -11,9 +11,9 @@
 
 namespace torc {
 
-class ShardClearer {
+class MisplacedKeyMover {
   public:
-    explicit ShardClearer(ExecutorParts& parts) : parts_(parts) {}
+    explicit MisplacedKeyMover(ExecutorParts& parts) : parts_(parts) {}
 
     void on_timer() { start_more(); }
     /// No walk's result is used from now on.

@@ -1,4 +1,4 @@
-#include "node/transactions/shard_clearer.h"
+#include "node/transactions/misplaced_key_mover.h"
 
 #include "base/io/log.h"
 #include "cluster/ring/cell_levels.h"
@@ -17,8 +17,8 @@ constexpr int64_t kWalkPauseMs = 50, kMaxFruitlessPasses = 100;
 }  // namespace
 
 /// Returns nothing if the copy can't be read now.
-std::optional<ShardClearer::Findings> ShardClearer::look_at(CellStore& cells, ShardId shard,
-                                                            const ColocationRules& rules) {
+std::optional<MisplacedKeyMover::Findings> MisplacedKeyMover::look_at(CellStore& cells, ShardId shard,
+                                                                      const ColocationRules& rules) {
     Findings found;
     const auto add_locks = [&](const LockTable& table) {
         for (const AttemptLock& lock : table.locks()) found.locks.push_back(lock.attempt);
@@ -36,14 +36,14 @@ std::optional<ShardClearer::Findings> ShardClearer::look_at(CellStore& cells, Sh
     return found;
 }
 
-ShardSet ShardClearer::pending() const {
+ShardSet MisplacedKeyMover::pending() const {
     const Topology& topology = parts_.peers.plans.topology();
     const bool may_work = topology.ring->epoch() == epoch_ && topology.handover == HandoverStage::none &&
                           !parts_.peers.local.is_loading();
     return may_work ? parts_.peers.cluster.transactions->key_moves.pending(epoch_) : ShardSet();
 }
 
-void ShardClearer::start_more() {
+void MisplacedKeyMover::start_more() {
     const RingState& ring = parts_.peers.plans.ring().state();
     if (running_.none() && std::exchange(epoch_, ring.epoch) != ring.epoch) jobs_.clear();
     if (!ring.colocation.moves_keys()) return;
@@ -57,7 +57,7 @@ void ShardClearer::start_more() {
     }
 }
 
-void ShardClearer::walk(ShardId shard) {
+void MisplacedKeyMover::walk(ShardId shard) {
     running_.set(shard);
     WorkerHost& host = parts_.worker.host;
     host.run_blocking([this, shard, &host, &node = parts_.worker.node, lifetime = std::weak_ptr(lifetime_),
@@ -69,7 +69,7 @@ void ShardClearer::walk(ShardId shard) {
     });
 }
 
-void ShardClearer::on_walked(ShardId shard, std::optional<Findings> found) {
+void MisplacedKeyMover::on_walked(ShardId shard, std::optional<Findings> found) {
     if (!found) return end_pass(shard);
     Job& job = jobs_.at(shard);
     if (!job.early_locks) job.early_locks = found->locks;
@@ -81,7 +81,7 @@ void ShardClearer::on_walked(ShardId shard, std::optional<Findings> found) {
     move_next_keys(shard);
 }
 
-void ShardClearer::move_next_keys(ShardId shard) {
+void MisplacedKeyMover::move_next_keys(ShardId shard) {
     Job& job = jobs_.at(shard);
     if (job.keys.empty() || !pending()[shard]) return end_pass(shard);
     const RingTable& ring = parts_.peers.plans.ring();
@@ -101,7 +101,7 @@ void ShardClearer::move_next_keys(ShardId shard) {
     job.move->start();
 }
 
-void ShardClearer::end_pass(ShardId shard) {
+void MisplacedKeyMover::end_pass(ShardId shard) {
     Job& job = jobs_.at(shard);
     job.keys = {};
     job.move = nullptr;
