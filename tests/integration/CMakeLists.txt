@@ -191,11 +191,13 @@ torc_test(NAME compat.python LABELS compat TIMEOUT 300 COMMAND ${python} ${here}
 torc_test(NAME compat.node LABELS compat TIMEOUT 300 COMMAND ${here}/clients/node/run ENVIRONMENT ${server_path})
 # Packages that live on Redis: queues, locks, sessions, chat.
 torc_test(NAME compat.node_consumers LABELS compat TIMEOUT 300 COMMAND ${here}/clients/consumers/run ENVIRONMENT ${server_path})
+# One class for each process, because Celery keeps its connection to the first cluster.
 set(python_consumers ${python} ${here}/clients/python_consumers_test.py ${server})
 torc_test(NAME compat.python_consumers LABELS compat TIMEOUT 300 COMMAND ${python_consumers} PythonConsumers)
 torc_test(NAME compat.python_consumers_cluster LABELS compat TIMEOUT 300 COMMAND ${python_consumers} PythonConsumersOnACluster)
 torc_test(FULL NAME compat.python_consumers_rolling LABELS compat TIMEOUT 300 COMMAND ${python_consumers} PythonConsumersInARollingRestart)
-torc_test(FULL NAME compat.python_consumers_sharded LABELS compat TIMEOUT 600 COMMAND ${python_consumers} PythonConsumersOnFiveNodes PythonConsumersOnChangingNodes)
+torc_test(FULL NAME compat.python_consumers_sharded LABELS compat TIMEOUT 600 COMMAND ${python_consumers} PythonConsumersOnFiveNodes)
+torc_test(FULL NAME compat.python_consumers_changing LABELS compat TIMEOUT 600 COMMAND ${python_consumers} PythonConsumersOnChangingNodes)
 set(cluster_consumers ${python} ${here}/clients/cluster_consumers_test.py ${server})
 torc_test(NAME compat.node_consumers_cluster LABELS compat TIMEOUT 400 COMMAND ${cluster_consumers} -k killed)
 torc_test(FULL NAME compat.node_consumers_rolling LABELS compat TIMEOUT 400 COMMAND ${cluster_consumers} -k rolling)
