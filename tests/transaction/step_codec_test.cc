@@ -21,6 +21,8 @@ TEST(StepCodec, ReadsWhatItWritesAndNothingShorterOrLonger) {
                          {{"a", true, {1, 300}, KeyVersion{1, 2, 3}}, {"b"}},
                          "payload",
                          {{3, "x*"}, {0, std::nullopt}},
+                         true,
+                         9,
                          {-5, 6},
                          12,
                          true};
