@@ -7,8 +7,8 @@
 //    4 bytes   a hash tag, "{xx}", which gives the name its slot
 //    1 byte    the database
 //
-// A key of database 0 that begins with the marker gets the header too, so no two keys share a name. So does
-// a key that is co-located in another slot than its own (colocation.h).
+// A key of database 0 that begins with the marker gets the header too, so no two keys share a name.
+// A key that is co-located outside its own slot (colocation.h) always has the header.
 // Thread-safe.
 #pragma once
 

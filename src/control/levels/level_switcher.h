@@ -3,8 +3,7 @@
 // that is up proposes the second step, or the abort if a member fails or the time runs out.
 //
 // A swap of databases takes the same steps, and so do new co-location rules before their keys move.
-// A change of the replication factor is requested and checked in
-// the same way, and then goes on as a move.
+// A change of the replication factor is requested and checked in the same way, and then goes on as a move.
 //
 // Thread rule: the control thread, except for changes(). Times are monotonic.
 #pragma once

@@ -122,8 +122,8 @@ class Log {
     void on_progress(std::function<void()> callback);
 
     /// Closes the active segment, writes what is buffered and starts a new segment: background_step() then
-    /// seals all before it. Blocking; for BGSAVE and tests. A log that follows others dates later changes in
-    /// a later millisecond, so that a backup lacks no cause of what the other logs have in this one.
+    /// seals all before it. Blocking; for BGSAVE and tests. On a cluster, later changes get a later
+    /// millisecond, so the sealed segments hold every change that a restore to this millisecond needs.
     Result<void> roll();
 
     /// What a clean shutdown does last: flush, sync, seal.

@@ -36,7 +36,7 @@ class MergeFilter {
         int64_t read_ns = 0;    // on the replica's clock: it hasn't served the old value after this time
         int64_t merged_ns = 0;  // on the replica's clock
         int64_t arrived_ns = 0;
-        uint64_t exempt_client = 0;  // set by take_ready(); 0: all clients need the invalidation
+        uint64_t exempt_client = 0;  // set by decide(); 0: all clients need the invalidation
     };
     struct Write {
         NodeId reporter = 0;          // 0: no write has been reported
