@@ -60,6 +60,9 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     Levels/DiskFaults.APauseOr* Levels/DiskFaults.NoNodeYields* OtherModes/CommandOrder.*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.* ClockSteps.*AreDown
     LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*
+    OneGroupMoves.JoinsADrain* LargeCollections.History08* LargeCollections.PagesOnDisk* KeyLevelsRouting.AWatchEnds*
+    KeyLevelsRouting.Blocked* KeyLevelsRouting.Only* ClusterWalks.AShardedRingRefuses* Stories.TombstonesGoWhere*
+    ExactlyOnce.ASpare* Seeds/Deletions.*/1 Seeds/Deletions.*/2 */CrossShard.LsnsOf* */CrossShard.*SetBack*
     InterruptedDrain.* LargeCollections.CopiesHave* Threads/FreezeRaces.*/1 Matrix/*_Other_*_3 Matrix/*_All_*_3 Matrix/*_1)
 
 # The precompiled header that all test binaries share.
