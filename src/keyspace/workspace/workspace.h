@@ -62,8 +62,8 @@ class Workspace {
 
     /// Throws KeyRefused for a key of the other level.
     Key& key(std::string_view name);
-    /// The same for a database and key as clients name them. For a moving key, it is the cell that has the
-    /// value.
+    /// Takes the client's database number and key, and may throw KeyRefused too. A moving key has two
+    /// cells, and the result is the one that holds the value.
     Key& key(DbId shown_db, std::string_view client_key);
     /// For a key that a listing has shown, which needn't be fetched to be deleted.
     void erase_listed(std::string_view name);

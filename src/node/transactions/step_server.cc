@@ -32,7 +32,7 @@ WriteStamp stamp_of_move(const AttemptId& attempt, int64_t time_ms) {
     return {hash64(std::to_string(attempt.number), attempt.node), static_cast<Stamp>(time_ms) << 16};
 }
 
-/// Of the two names of a moved key, only the new one had no value.
+/// True for the destination of a move, which had no value when it was locked. The source had one.
 bool is_arrival(const DecodedChanges::OfKey& key) {
     return key.digest == 0;
 }

@@ -274,7 +274,7 @@ void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, Slo
     const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
     const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
     // A command waits for a moving key in both slots. Two calls for one element would let waiters overtake.
-    const bool is_moving = worker.run.colocation.other_slot_of(key).has_value();
+    const bool is_moving = worker.run.colocation.is_moving(key);
     walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
         if (is_moving && std::ranges::count(wait.shards, at.shard()) == 0) return Next::wait;
         if (!call_wait(worker, wait, key, type, reserve_ns)) return Next::wait;

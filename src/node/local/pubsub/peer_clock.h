@@ -2,7 +2,7 @@
 //
 // Whatever preceded a message has also preceded its arrival. So each later message bounds an event's time,
 // and the one with the shortest transit bounds it best. Earlier messages are not used, because the peer's
-// clock may have stood still since.
+// clock may have been suspended between such a message and the event.
 #pragma once
 
 #include <algorithm>
