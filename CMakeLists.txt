@@ -23,6 +23,10 @@ if(TORC_SANITIZE)
 endif()
 
 add_compile_options(-Wall -Wextra -Werror -fno-omit-frame-pointer)
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  # Nodes of both architectures must compute alike. On ARM64 `char` would be unsigned, and a * b + c be rounded only once.
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # ccache can share a precompiled header between clones only with this.
   add_compile_options(-fpch-preprocess)

@@ -6,6 +6,8 @@
 
 #include <atomic>
 
+#include "base/processor.h"
+
 namespace torc {
 
 class SpinLock {
@@ -14,7 +16,7 @@ class SpinLock {
         for (int spin = 0; locked_.exchange(true, std::memory_order_acquire);) {
             while (locked_.load(std::memory_order_relaxed)) {
                 if (++spin < kSpins)
-                    __builtin_ia32_pause();
+                    spin_pause();
                 else
                     sched_yield();
             }

@@ -3,15 +3,23 @@
 // statistics.
 #pragma once
 
-#include <x86intrin.h>
-
 #include <cstdint>
 
 namespace torc {
 
 class Stopwatch {
   public:
-    static uint64_t ticks() { return __rdtsc(); }
+    /// On ARM64 a tick may be as long as 40 ns.
+    static uint64_t ticks() {
+#ifdef __x86_64__
+        return __builtin_ia32_rdtsc();
+#else
+        uint64_t count = 0;
+        // Without the barrier the processor may read the counter early, even before an earlier reading.
+        __asm__ volatile("isb\n\tmrs %0, cntvct_el0" : "=r"(count));
+        return count;
+#endif
+    }
     /// Thread-safe; measures the counter's rate against the monotonic clock at the first call (about a
     /// millisecond).
     [[gnu::always_inline]] static uint64_t to_ns(uint64_t ticks) {

@@ -2,6 +2,8 @@
 
 #ifdef __x86_64__
 #include <immintrin.h>
+#else
+#include <arm_neon.h>
 #endif
 
 #include <algorithm>
@@ -54,12 +56,12 @@ template <class Word>
 
 using Vector32 [[gnu::vector_size(32)]] = uint64_t;
 
-[[gnu::target("avx2")]] size_t combine_avx2(char* into, std::string_view with, BitRule rule) {
+[[gnu::target("avx2")]] size_t combine_vectors(char* into, std::string_view with, BitRule rule) {
     return combine_from<Vector32>(into, with, rule, 0);
 }
 
 /// Looks each half of a byte up in a table (Mula, Kurz and Lemire 2018).
-[[gnu::target("avx2")]] size_t count_avx2(std::string_view bytes, uint64_t& sum) {
+[[gnu::target("avx2")]] size_t count_vectors(std::string_view bytes, uint64_t& sum) {
     const __m256i table =
         _mm256_broadcastsi128_si256(_mm_setr_epi8(0, 1, 1, 2, 1, 2, 2, 3, 1, 2, 2, 3, 2, 3, 3, 4));
     const __m256i low_half = _mm256_set1_epi8(0x0f);
@@ -81,7 +83,7 @@ using Vector32 [[gnu::vector_size(32)]] = uint64_t;
     return end;
 }
 
-[[gnu::target("avx2")]] size_t raise_avx2(std::span<uint8_t> into, std::string_view packed) {
+[[gnu::target("avx2")]] size_t raise_vectors(std::span<uint8_t> into, std::string_view packed) {
     // Each half of the vector gets twelve bytes, and each of its four words three of those.
     const __m256i spread =
         _mm256_broadcastsi128_si256(_mm_setr_epi8(0, 1, 2, -1, 3, 4, 5, -1, 6, 7, 8, -1, 9, 10, 11, -1));
@@ -104,14 +106,43 @@ using Vector32 [[gnu::vector_size(32)]] = uint64_t;
 
 #else
 
-size_t combine_avx2(char*, std::string_view, BitRule) {
-    return 0;
+size_t combine_vectors(char* into, std::string_view with, BitRule rule) {
+    return combine_from<uint64x2_t>(into, with, rule, 0);
 }
-size_t count_avx2(std::string_view, uint64_t&) {
-    return 0;
+
+size_t count_vectors(std::string_view bytes, uint64_t& sum) {
+    constexpr size_t kStepBytes = 2 * sizeof(uint8x16_t);
+    constexpr size_t kBlockBytes = 2047 * kStepBytes;  // a step adds up to 32 to a lane of `counts`
+    const auto* const data = reinterpret_cast<const uint8_t*>(bytes.data());
+    const size_t end = bytes.size() - bytes.size() % kStepBytes;
+    for (size_t at = 0; at < end;) {
+        uint16x8_t counts = vdupq_n_u16(0);
+        for (const size_t block_end = std::min(at + kBlockBytes, end); at < block_end; at += kStepBytes) {
+            const uint8x16_t first = vcntq_u8(vld1q_u8(data + at));
+            const uint8x16_t second = vcntq_u8(vld1q_u8(data + at + sizeof(uint8x16_t)));
+            counts = vpadalq_u8(counts, vaddq_u8(first, second));
+        }
+        sum += vaddlvq_u16(counts);
+    }
+    return end;
 }
-size_t raise_avx2(std::span<uint8_t>, std::string_view) {
-    return 0;
+
+size_t raise_vectors(std::span<uint8_t> into, std::string_view packed) {
+    const uint8x16_t six_bits = vdupq_n_u8(0x3f);
+    size_t done = 0;
+    for (; done + sizeof(uint8x16x4_t) <= into.size(); done += sizeof(uint8x16x4_t)) {
+        // These loads deal the bytes out in turn, so a lane has one group of three bytes and four numbers.
+        const uint8x16x3_t bytes = vld3q_u8(reinterpret_cast<const uint8_t*>(packed.data()) + done / 4 * 3);
+        uint8x16x4_t most = vld4q_u8(into.data() + done);
+        const uint8x16_t second = vsliq_n_u8(vshrq_n_u8(bytes.val[0], 6), bytes.val[1], 2);
+        const uint8x16_t third = vsliq_n_u8(vshrq_n_u8(bytes.val[1], 4), bytes.val[2], 4);
+        most.val[0] = vmaxq_u8(most.val[0], vandq_u8(bytes.val[0], six_bits));
+        most.val[1] = vmaxq_u8(most.val[1], vandq_u8(second, six_bits));
+        most.val[2] = vmaxq_u8(most.val[2], vandq_u8(third, six_bits));
+        most.val[3] = vmaxq_u8(most.val[3], vshrq_n_u8(bytes.val[2], 2));
+        vst4q_u8(into.data() + done, most);
+    }
+    return done;
 }
 
 #endif
@@ -121,14 +152,15 @@ size_t raise_avx2(std::span<uint8_t>, std::string_view) {
 
 Instructions best_instructions() {
 #ifdef __x86_64__
-    if (__builtin_cpu_supports("avx2")) return Instructions::avx2;
+    return __builtin_cpu_supports("avx2") ? Instructions::avx2 : Instructions::portable;
+#else
+    return Instructions::neon;
 #endif
-    return Instructions::portable;
 }
 
 uint64_t count_set_bits(std::string_view bytes, Instructions instructions) {
     uint64_t sum = 0;
-    size_t at = instructions == Instructions::avx2 ? vector_loops_cc::count_avx2(bytes, sum) : 0;
+    size_t at = instructions != Instructions::portable ? vector_loops_cc::count_vectors(bytes, sum) : 0;
     for (; at + sizeof(uint64_t) <= bytes.size(); at += sizeof(uint64_t))
         sum += static_cast<uint64_t>(std::popcount(load_le<uint64_t>(bytes.data() + at)));
     for (; at < bytes.size(); ++at)
@@ -138,15 +170,16 @@ uint64_t count_set_bits(std::string_view bytes, Instructions instructions) {
 
 void combine_bits(std::span<char> into, std::string_view with, BitRule rule, Instructions instructions) {
     TORC_CHECK(with.size() <= into.size());
-    size_t at =
-        instructions == Instructions::avx2 ? vector_loops_cc::combine_avx2(into.data(), with, rule) : 0;
+    size_t at = instructions != Instructions::portable
+                    ? vector_loops_cc::combine_vectors(into.data(), with, rule)
+                    : 0;
     at = vector_loops_cc::combine_from<uint64_t>(into.data(), with, rule, at);
     vector_loops_cc::combine_from<uint8_t>(into.data(), with, rule, at);
 }
 
 void raise_to_six_bit_numbers(std::span<uint8_t> into, std::string_view packed, Instructions instructions) {
     TORC_CHECK(into.size() % 4 == 0 && packed.size() == into.size() / 4 * 3);
-    size_t done = instructions == Instructions::avx2 ? vector_loops_cc::raise_avx2(into, packed) : 0;
+    size_t done = instructions != Instructions::portable ? vector_loops_cc::raise_vectors(into, packed) : 0;
     while (done < into.size()) {
         const char* const at = packed.data() + done / 4 * 3;
         uint32_t bits = load_le<uint16_t>(at) | uint32_t{static_cast<uint8_t>(at[2])} << 16;

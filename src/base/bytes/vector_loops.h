@@ -1,5 +1,5 @@
-// Loops over many bytes, each in a portable form and one for AVX2. The processor decides at run time, so one
-// binary runs on every x86-64 machine.
+// Loops over many bytes, each in a portable form, one for AVX2 and one for NEON. Every ARM64 processor has
+// NEON. On x86-64 the processor decides at run time, so one binary runs on every machine.
 //
 // Thread rule: any thread.
 #pragma once
@@ -10,9 +10,9 @@
 
 namespace torc {
 
-enum class Instructions : uint8_t { portable, avx2 };
+enum class Instructions : uint8_t { portable, avx2, neon };
 
-/// The fastest that this processor has. Only tests pass anything else to the functions below.
+/// The fastest that this processor has. Only tests pass `portable` instead to the functions below.
 Instructions best_instructions();
 
 /// Returns the number of bits that are set.

@@ -60,10 +60,16 @@ constinit FreePages free_pages;
 ExtentHooks::Allocate* usual_allocate = nullptr;
 std::atomic<size_t> mapped_bytes{0};
 
+/// Where pages have 16 or 64 KB, a huge page has 32 or 512 MB: too much to take for one record.
+bool has_usual_huge_pages() {
+    return static_cast<size_t>(::sysconf(_SC_PAGESIZE)) == FreePages::kPage;
+}
+
 void* allocate(ExtentHooks* hooks, void* at, size_t size, size_t alignment, bool* zero, bool* commit,
                unsigned arena) {
     void* const extent = usual_allocate(hooks, at, size, alignment, zero, commit, arena);
-    if (extent != nullptr && mapped_bytes.fetch_add(size, std::memory_order_relaxed) >= kOnSmallPages)
+    if (extent != nullptr && mapped_bytes.fetch_add(size, std::memory_order_relaxed) >= kOnSmallPages &&
+        has_usual_huge_pages())
         (void)::madvise(extent, size, MADV_HUGEPAGE);
     return extent;
 }

@@ -2,7 +2,7 @@
 //
 // Memory lies on huge pages, since every command touches a random record. Returning single pages makes the
 // kernel split the huge pages, which doubled a cache's CPU time per command within minutes. So this class
-// keeps a bit for each free 4 KB page.
+// keeps a bit for each free 4 KB page. Where the kernel's pages are larger, one of them has several bits.
 //
 // Thread-safe; allocates nothing by malloc, for an allocator calls it.
 #pragma once
@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/processor.h"
 #include "base/spin_lock.h"
 
 namespace torc {
@@ -21,7 +22,8 @@ class FreePages {
     static constexpr size_t kPage = 4096;
     static constexpr size_t kHugePage = 2UL << 20;
 
-    /// Marks a page-aligned range as free. Returns false, and leaves it to the caller, if memory runs out.
+    /// Marks a range of the kernel's pages as free. Returns false, and leaves it to the caller, if memory runs
+    /// out.
     bool put(void* begin, size_t bytes);
     /// The range, or a part of one that was put, is used again; it's all zero.
     void take(void* begin, size_t bytes);
@@ -32,7 +34,7 @@ class FreePages {
 
   private:
     static constexpr size_t kPerLeaf = 8192;  // huge pages: 16 GB
-    static constexpr size_t kLeaves = 8192;   // 47 bits of address
+    static constexpr size_t kLeaves = (size_t{1} << kAddressBits) / kHugePage / kPerLeaf;
     struct HugePage {
         std::array<uint64_t, 8> free;  // a bit for each page; all set: the kernel has it back
     };

@@ -6,6 +6,8 @@
 //   bucket  [entry x 7][meta]       meta: tag base (6 bits), size class and address of an overflow array
 //   entry   [cold 1][tag 20][43: record pointer / 16, or log address]      0: free
 //
+// On ARM64 a pointer has one bit more, and the tag one less: read 19 for 20, here and below.
+//
 // With N = 2^d + s buckets, a hash belongs to bucket h mod 2^(d+1), or h mod 2^d when that isn't there yet.
 // Splitting bucket s moves the entries whose bit d is set to bucket s + 2^d. So a bucket holds exactly the
 // hashes that share its low bits: a prefix of the bit-reversed hash, which is the order that walk() goes in
@@ -28,10 +30,13 @@
 #include <cstdint>
 #include <utility>
 #include <vector>
-#ifdef __SSE2__
+#ifdef __x86_64__
 #include <emmintrin.h>
+#else
+#include <arm_neon.h>
 #endif
 
+#include "base/processor.h"
 #include "engine/format/address.h"
 #include "engine/index/record.h"
 
@@ -42,11 +47,12 @@ class Reclaimer;
 /// One word of the index. The tag is filled in by the table.
 class IndexEntry {
   public:
-    static constexpr unsigned kTagShift = LogAddress::kBits;
-    static constexpr unsigned kTagBits = 20;
+    static constexpr unsigned kTagShift = kAddressBits - 4;
+    static constexpr unsigned kTagBits = 63 - kTagShift;
     static constexpr uint64_t kColdBit = 1ULL << 63;
     static constexpr uint64_t kTagMask = ((1ULL << kTagBits) - 1) << kTagShift;
-    static constexpr uint64_t kValueMask = (1ULL << LogAddress::kBits) - 1;
+    static constexpr uint64_t kValueMask = (1ULL << kTagShift) - 1;
+    static_assert(LogAddress::kBits <= kTagShift);
 
     IndexEntry() = default;
     explicit IndexEntry(uint64_t word) : word_(word) {}
@@ -208,10 +214,10 @@ static_assert(sizeof(HashIndex) == 16, "four to a cache line");
 
 // All seven are compared before any is looked at: one branch that goes either way instead of seven.
 inline unsigned HashIndex::tagged(const Bucket& bucket, uint64_t tag) {
-#ifdef __SSE2__
     // The tag lies in the upper half of an entry, so four are compared at once. Nobody writes meanwhile: the
     // shard is locked.
     static_assert(IndexEntry::kTagShift >= 32);
+#ifdef __x86_64__
     const auto* const words = reinterpret_cast<const float*>(&bucket);
     const __m128i wanted = _mm_set1_epi32(static_cast<int>(tag >> 32));
     const __m128i mask = _mm_set1_epi32(static_cast<int>(IndexEntry::kTagMask >> 32));
@@ -223,12 +229,17 @@ inline unsigned HashIndex::tagged(const Bucket& bucket, uint64_t tag) {
     };
     return (four(words) | four(words + 8) << 4) & ((1U << kEntries) - 1);
 #else
-    unsigned hits = 0;
-    for (unsigned i = 0; i < kEntries; ++i) {
-        const uint64_t word = bucket.entry[i].load(std::memory_order_relaxed);
-        hits |= static_cast<unsigned>(((word ^ tag) & IndexEntry::kTagMask) == 0) << i;
-    }
-    return hits;
+    const auto* const bytes = reinterpret_cast<const uint8_t*>(&bucket);  // only bytes may alias the entries
+    const uint32x4_t wanted = vdupq_n_u32(static_cast<uint32_t>(tag >> 32));
+    const uint32x4_t mask = vdupq_n_u32(static_cast<uint32_t>(IndexEntry::kTagMask >> 32));
+    const auto four = [&](const uint8_t* at) {
+        const uint32x4_t halves =
+            vuzp2q_u32(vreinterpretq_u32_u8(vld1q_u8(at)), vreinterpretq_u32_u8(vld1q_u8(at + 16)));
+        return vreinterpretq_u16_u32(vceqq_u32(vandq_u32(halves, mask), wanted));
+    };
+    // NEON can't gather one bit of each lane, so each lane keeps its own bit and the lanes are added up.
+    const uint16x8_t bits = {1, 2, 4, 8, 16, 32, 64, 0};
+    return vaddvq_u16(vandq_u16(vuzp1q_u16(four(bytes), four(bytes + 32)), bits));
 #endif
 }
 

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/memory/allocation.h"
 #include "base/memory/allocator.h"
+#include "base/processor.h"
 
 namespace torc {
 namespace {
@@ -44,7 +45,7 @@ Record* Record::create(std::string_view key, ValueType type, std::string_view va
     // Allocators align to 16 only what is at least 16 long; the index drops the lowest four pointer bits.
     void* memory = std::malloc(allocation_size(size));
     if (memory == nullptr) throw std::bad_alloc();
-    TORC_CHECK((reinterpret_cast<uintptr_t>(memory) & 15) == 0);
+    TORC_CHECK((reinterpret_cast<uintptr_t>(memory) & (~uintptr_t{0} << kAddressBits | 15)) == 0);
     auto* record = static_cast<Record*>(memory);
 
     uint64_t word = uint64_t{three_bit_type(type)} << kTypeShift;

@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <mutex>
 
+#include "base/processor.h"
+
 namespace torc {
 
 /// Something that could not get a lock. It's in at most one shard's queue at a time; the queue doesn't own
@@ -32,7 +34,7 @@ class ShardLock {
             if (state_.compare_exchange_weak(free, free | kLocked, std::memory_order_acquire,
                                              std::memory_order_relaxed))
                 return true;
-            __builtin_ia32_pause();
+            spin_pause();
         }
         return false;
     }
