@@ -23,13 +23,10 @@ void Reclaimer::quiescent(unsigned thread) {
     TORC_CHECK(thread < kThreads);
     std::atomic<uint64_t>& seen = seen_[thread].epoch;
     const uint64_t now = epoch_.load(std::memory_order_acquire);
-    if (seen.load(std::memory_order_relaxed) == 0) {
-        // Coming online: the store must be visible before any pointer is read (a locked instruction is a full
-        // barrier), or the pointer's new value is seen.
-        seen.exchange(now, std::memory_order_seq_cst);
-    } else {
-        seen.store(now, std::memory_order_release);
-    }
+    const bool comes_online = seen.load(std::memory_order_relaxed) == 0;
+    seen.store(now, std::memory_order_release);
+    // Either oldest_seen() sees this thread online, or this thread sees what was unlinked before that call.
+    if (comes_online) std::atomic_thread_fence(std::memory_order_seq_cst);
     if (waiting_.load(std::memory_order_relaxed) != 0) free_some(kPerTurn);
 }
 
@@ -44,9 +41,10 @@ void Reclaimer::drain() {
 }
 
 uint64_t Reclaimer::oldest_seen() const {
+    std::atomic_thread_fence(std::memory_order_seq_cst);  // pairs with the one in quiescent()
     uint64_t oldest = UINT64_MAX;
     for (const Seen& seen : seen_) {
-        const uint64_t epoch = seen.epoch.load(std::memory_order_seq_cst);
+        const uint64_t epoch = seen.epoch.load(std::memory_order_acquire);
         if (epoch != 0) oldest = std::min(oldest, epoch);
     }
     return oldest;

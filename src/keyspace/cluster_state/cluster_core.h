@@ -270,8 +270,9 @@ class ClusterCore {
     /// Unsettles all when a loop of this node has stood still since the last call (`pauses` counts that):
     /// others may have taken over meanwhile. Alone there is nobody who could.
     void distrust_after_pauses(uint64_t pauses, size_t members) {
-        if (__builtin_expect(seen_pauses_.load(std::memory_order_relaxed) == pauses, 1)) return;
-        if (seen_pauses_.exchange(pauses) != pauses && members > 1) unsettle_all();
+        if (__builtin_expect(seen_pauses_.load(std::memory_order_acquire) == pauses, 1)) return;
+        if (members > 1) unsettle_all();
+        seen_pauses_.store(pauses, std::memory_order_release);  // last: who sees it trusts what is taken
     }
     /// As MemberFacts::unsettled has it: what isn't taken.
     std::string unsettled_bits() const;

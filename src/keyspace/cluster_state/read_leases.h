@@ -68,12 +68,13 @@ class ReadLeases {
     // ---- changes of this node's copy
     /// Call it under the shard's lock.
     void note_change(SlotId slot) {
-        changed_[slot].store(latest_request_.load(std::memory_order_relaxed), std::memory_order_relaxed);
+        changed_[slot].store(latest_request_.load(std::memory_order_relaxed), std::memory_order_release);
     }
     /// True if the slot may have changed after the request of that time was sent.
     bool has_changed_since(SlotId slot, int64_t requested_ms) const {
         const auto since = static_cast<uint32_t>(requested_ms);
-        const uint32_t changed = changed_[slot].load(std::memory_order_relaxed);
+        // Acquired, so that the request which is read next is not older than the change.
+        const uint32_t changed = changed_[slot].load(std::memory_order_acquire);
         return changed - since <= latest_request_.load(std::memory_order_relaxed) - since;
     }
 

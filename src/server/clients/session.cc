@@ -172,7 +172,8 @@ void Session::wake() {
 
 void Session::run() {
     // Lowered first: a wake that comes while resume() runs is about something it may not see any more.
-    wake_under_way_.store(false, std::memory_order_release);
+    // An exchange, so that resume() sees the work of every thread that found the flag raised.
+    wake_under_way_.exchange(false, std::memory_order_acq_rel);
     if (ended_) return retire_once();
     client_->resume();
     after_commands();

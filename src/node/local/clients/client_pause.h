@@ -22,7 +22,7 @@ class ClientPause {
     }
     /// Must a command wait? `writes`: it may change data.
     bool holds(bool writes, int64_t now_ms) const {
-        const int64_t until = until_ms_.load(std::memory_order_relaxed);
+        const int64_t until = until_ms_.load(std::memory_order_acquire);  // publishes all_
         if (__builtin_expect(until == 0, 1)) return false;
         return now_ms < until && (writes || all_.load(std::memory_order_relaxed));
     }

@@ -36,8 +36,8 @@ class RunningScript {
     void end();
 
     /// True once the script has exceeded busy-reply-threshold. The clients that it blocks then get an error.
-    bool takes_long() const { return takes_long_.load(std::memory_order_relaxed); }
-    void set_takes_long() { takes_long_.store(true, std::memory_order_relaxed); }
+    bool takes_long() const { return takes_long_.load(std::memory_order_acquire); }
+    void set_takes_long() { takes_long_.store(true, std::memory_order_release); }
     /// The BUSY error for those clients.
     std::string_view busy_error() const;
 
