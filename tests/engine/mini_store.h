@@ -101,7 +101,7 @@ class MiniStore final : public LiveIndex {
 
     /// What was appended so far is written, synced, and in sealed segments.
     Result<void> seal() {
-        if (auto rolled = log_->roll(); !rolled) return rolled;
+        if (auto rolled = log_->roll(); !rolled) return fail(rolled.error());
         log_->flush();
         if (auto synced = log_->sync(); !synced) return synced;
         while (log_->background_step()) {

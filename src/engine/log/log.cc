@@ -354,11 +354,12 @@ void Log::follow(Lsn lsn) {
     }
 }
 
-Result<void> Log::roll() {
+Result<Lsn> Log::roll() {
     constexpr Lsn kLastOfMillisecond = 0xffff;
+    Lsn last = 0;
     {
         const std::lock_guard guard(core_->lock);
-        const Lsn last = last_lsn_.load(std::memory_order_relaxed);
+        last = last_lsn_.load(std::memory_order_relaxed);
         core_->roll(last, 0);
         if (followed_lsn() != 0)
             core_->rolled_lsn = core_->dated(last, core_->clock.wall_ms()) | kLastOfMillisecond;
@@ -367,7 +368,7 @@ Result<void> Log::roll() {
         if (state() != State::ok) return fail(ErrorKind::io, state_message());
         std::this_thread::yield();  // another thread is writing
     }
-    return {};
+    return last;
 }
 
 Result<std::shared_ptr<File>> Log::Core::file_of(LogSegment& segment) {
@@ -602,7 +603,7 @@ bool Log::background_step() {
 }
 
 Result<void> Log::close() {
-    if (auto rolled = roll(); !rolled) return rolled;
+    if (auto rolled = roll(); !rolled) return fail(rolled.error());
     if (auto synced = sync(); !synced) return synced;
     while (background_step()) {
     }

@@ -123,8 +123,9 @@ class Log {
 
     /// Closes the active segment, writes what is buffered and starts a new segment: background_step() then
     /// seals all before it. Blocking; for BGSAVE and tests. On a cluster, later changes get a later
-    /// millisecond, so the sealed segments hold every change that a restore to this millisecond needs.
-    Result<void> roll();
+    /// millisecond, so the sealed segments hold every change that a restore to this millisecond needs. Returns
+    /// the last LSN of those segments.
+    Result<Lsn> roll();
 
     /// What a clean shutdown does last: flush, sync, seal.
     Result<void> close();

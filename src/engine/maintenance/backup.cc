@@ -40,9 +40,11 @@ uint64_t unsealed_up_to(const SegmentSetWriter& segments, Lsn end) {
     }));
 }
 
-/// Closes the active segment and seals everything up to `end`.
-Result<void> seal_all(const SegmentSetWriter& segments, Log& log, Lsn end) {
-    if (auto rolled = log.roll(); !rolled) return rolled;
+/// Closes the active segment and seals everything up to there.
+Result<void> seal_all(const SegmentSetWriter& segments, Log& log) {
+    const Result<Lsn> rolled = log.roll();
+    if (!rolled) return fail(rolled.error());
+    const Lsn end = *rolled;
     if (auto synced = sync_up_to(log, end); !synced) return synced;
     uint64_t left = unsealed_up_to(segments, end);
     for (int attempt = 0; left != 0; ++attempt) {
@@ -134,7 +136,7 @@ bool is_backup_name(std::string_view name) {
 }  // namespace
 
 Result<void> seal_log(SegmentSet& segments, Log& log) {
-    return seal_all(SegmentSetWriter::of(segments), log, log.last_lsn());
+    return seal_all(SegmentSetWriter::of(segments), log);
 }
 
 Result<Manifest> present_manifest(SegmentSet& segments) {
@@ -188,7 +190,7 @@ Result<BackupReport> make_backup(SegmentSet& set, Log& log, const std::string& t
     const std::string parent = slash == std::string::npos ? "." : target.substr(0, slash);
     const std::string draft = target + ".tmp";
 
-    if (auto sealed = seal_all(segments, log, log.last_lsn()); !sealed) return fail(sealed.error());
+    if (auto sealed = seal_all(segments, log); !sealed) return fail(sealed.error());
     if (auto made = disk.make_directory(parent); !made) return fail(made.error());
     if (auto removed = remove_all_drafts(disk, parent); !removed) return fail(removed.error());
     const auto report = [&]() -> Result<BackupReport> {
