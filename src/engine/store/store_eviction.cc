@@ -155,13 +155,17 @@ std::optional<ShardSampler::Part> StoreEviction::draw_part(Sampled kind, const P
     return sampler.draw(pressure.context.rng, pressure.is_even);
 }
 
-std::optional<ShardSampler::Part> StoreEviction::pick_part(const Pressure& pressure) {
+std::optional<ShardSampler::Part> StoreEviction::pick_part(Pressure& pressure) {
     // A deletion takes the pages of a large value with its key; a choice may want them unloaded instead.
     if (pressure.policy != MaxmemoryPolicy::noeviction && (pressure.choice == nullptr || !index_.logging()))
         return draw_part(Sampled::keys, pressure);
-    const bool has_pages_first = pressure.context.rng.one_in(kRoundsForPages);
-    const auto drawn = draw_part(has_pages_first ? Sampled::pages : Sampled::keys, pressure);
-    return drawn ? drawn : draw_part(has_pages_first ? Sampled::keys : Sampled::pages, pressure);
+    Sampled first = Sampled::keys, second = Sampled::pages;
+    if (pressure.context.rng.one_in(kRoundsForPages)) std::swap(first, second);
+    // Finding no record of a kind takes a walk over all shards, so that kind comes last from then on.
+    if (pressure.exhausted == first) std::swap(first, second);
+    if (const auto drawn = draw_part(first, pressure)) return drawn;
+    pressure.exhausted = first;
+    return draw_part(second, pressure);
 }
 
 /// Logs a dirty page whole, so that it can be unloaded once that is written. False when the log takes

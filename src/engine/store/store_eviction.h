@@ -52,6 +52,7 @@ class StoreEviction {
         WriteBatch batch;
         Rng rng{0};
     };
+    enum class Sampled : uint8_t { keys, pages, cold_keys };
     /// One evict_step(): by what it goes, and what stood in its way.
     struct Pressure {
         Context& context;
@@ -62,10 +63,10 @@ class StoreEviction {
         bool busy = false;       // something was locked by others, or is on its way
         unsigned handled = 0;    // records that went, or were logged so that they can
         bool is_even = false;    // shards and slots are sampled regardless of their sizes
+        std::optional<Sampled> exhausted = std::nullopt;  // no shard had records of this kind
 
         bool only_volatile() const { return choice == nullptr && is_volatile(policy); }
     };
-    enum class Sampled : uint8_t { keys, pages, cold_keys };
     /// A pause in sampling, which would find a record in only one of many buckets.
     struct Rest {
         std::atomic<int64_t> since_ms{0};
@@ -77,7 +78,7 @@ class StoreEviction {
                             int64_t now_ms) const;
     uint64_t weight_of(Sampled kind, ShardSampler::Part at, const Pressure& pressure) const;
     std::optional<ShardSampler::Part> draw_part(Sampled kind, const Pressure& pressure);
-    std::optional<ShardSampler::Part> pick_part(const Pressure& pressure);
+    std::optional<ShardSampler::Part> pick_part(Pressure& pressure);
     bool clean_for_unloading(const SlotIndex& w, Record* record, Pressure& pressure);
     EvictionChoice::Verdict judge(const Pressure& pressure, SlotId slot, const Record& record) const;
     void sample(SpaceId db, ShardId shard, Pressure& pressure);
