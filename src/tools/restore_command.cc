@@ -11,7 +11,6 @@
 #include "base/memory/machine_limits.h"
 #include "base/text/ascii.h"
 #include "base/time.h"
-#include "engine/archive/misdated_times.h"
 #include "tools/backup/backup_check.h"
 #include "tools/command.h"
 #include "tools/history_source.h"
@@ -167,22 +166,20 @@ bool RestoreCommand::accepts_earlier_moment() const {
 }
 
 Result<void> RestoreCommand::check_dating(Lsn moment) const {
-    if (!wants_time_ || source_.catalog().is_cluster) return {};
-    for (const CatalogChain& entry : source_.catalog().chains) {
-        for (const ChainNote& note : entry.chain.rings) {
-            const MisdatedTimes times = MisdatedTimes::of(note);
-            if (!times.contains(ms_of_lsn(moment))) continue;
-            const std::string problem =
-                fmt::format("the server's clock was set back, so this moment may lack the changes since {}",
-                            time_text(times.from_ms));
-            if (!allows_earlier_ && !rules_.is_dry_run && !is_to_file())
-                return fail(ErrorKind::not_found, problem +
-                                                      ". Nothing was changed. --allow-earlier accepts that, "
-                                                      "and an LSN from `torc deletions` is exact");
-            fmt::print("Warning: {}\n", problem);
-            return {};
-        }
-    }
+    // The latest moment of a cluster is that of the logs which aren't ahead.
+    const bool is_cluster = source_.catalog().is_cluster;
+    const auto since_ms =
+        wants_time_ || is_cluster ? misdated_since(source_.catalog(), ms_of_lsn(moment)) : std::nullopt;
+    if (!since_ms) return {};
+    const std::string problem =
+        fmt::format("{} clock was set back, so this moment may lack the changes since {}{}",
+                    is_cluster ? "the nodes'" : "the server's", time_text(*since_ms),
+                    is_cluster ? ", or have a part of a transaction" : "");
+    if (!allows_earlier_ && !rules_.is_dry_run && !is_to_file())
+        return fail(ErrorKind::not_found,
+                    problem + ". Nothing was changed. --allow-earlier accepts that" +
+                        (is_cluster ? "" : ", and an LSN from `torc deletions` is exact"));
+    fmt::print("Warning: {}\n", problem);
     return {};
 }
 

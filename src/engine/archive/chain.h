@@ -77,7 +77,7 @@ struct Chain {
     std::vector<ChainBase> bases;      // oldest first, as all of these; each lies at a position of the chain
     std::vector<ChainSegment> log;     // without a gap from `start` on
     std::vector<ChainNote> functions;  // as FUNCTION DUMP returns them (read_functions() parses that)
-    std::vector<ChainNote> rings;      // as encode_ring() returns them; a single server has MisdatedTimes
+    std::vector<ChainNote> rings;      // as encode_ring() returns them, and MisdatedTimes
 
     ChainPosition end() const;
     bool has_position(const ChainPosition& position) const;

@@ -1,7 +1,7 @@
-// Times at which a single server's log can't be cut correctly, because its clock was set back.
+// Times at which a node's log can't be cut correctly, because its clock was set back.
 //
-// LSNs never go back, so the log dates changes too late until the clock has caught up. A single server has no
-// ring, and keeps these times in Chain::rings, where older tools copy and ignore them. One thread at a time.
+// LSNs never go back, so the log dates changes too late until the clock has caught up. The node keeps these
+// times in Chain::rings, where older tools copy and ignore them. One thread at a time.
 #pragma once
 
 #include <algorithm>

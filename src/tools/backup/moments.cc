@@ -9,6 +9,8 @@
 #include <set>
 #include <utility>
 
+#include "engine/archive/misdated_times.h"
+
 namespace torc {
 namespace {
 
@@ -118,6 +120,23 @@ Result<Moment> moment_at(const Catalog& catalog, int64_t time_ms) {
     moment.chains.reserve(chains.size());
     for (const auto& [node, entry] : chains) moment.chains.push_back(entry);
     return moment;
+}
+
+std::optional<int64_t> misdated_since(const Catalog& catalog, int64_t time_ms) {
+    std::optional<int64_t> since_ms;
+    std::set<uint64_t> misdated;
+    for (const CatalogChain& entry : catalog.chains) {
+        for (const ChainNote& note : entry.chain.rings) {
+            const MisdatedTimes times = MisdatedTimes::of(note);
+            if (!times.contains(time_ms)) continue;
+            since_ms = std::min(since_ms.value_or(times.from_ms), times.from_ms);
+            misdated.insert(entry.node);
+        }
+    }
+    if (!since_ms) return std::nullopt;
+    Catalog others = catalog;
+    std::erase_if(others.chains, [&](const CatalogChain& entry) { return misdated.contains(entry.node); });
+    return moment_at(others, time_ms) ? std::nullopt : since_ms;
 }
 
 std::vector<TimeWindow> restorable_windows(const Catalog& catalog) {

@@ -34,6 +34,10 @@ struct Moment {
 /// a majority. The message says which.
 Result<Moment> moment_at(const Catalog& catalog, int64_t time_ms);
 
+/// If the time needs a log that has dated its changes too late, the time since which those may be missing. On
+/// a cluster, a cut there may also have a part of a transaction.
+std::optional<int64_t> misdated_since(const Catalog& catalog, int64_t time_ms);
+
 /// "2026-03-01T02:00:00.000Z"
 std::string iso_time(int64_t time_ms);
 

@@ -317,6 +317,37 @@ class Clusters(RestoreCase):
         self.undo_last_deletion(nodes[1], " 500 keys deleted")
         self.expect("a cluster's FLUSHALL undone", nodes[0], before)
 
+    def test_a_time_that_most_logs_have_misdated_is_not_restored_silently(self):
+        if not os.path.exists(os.path.join(os.path.dirname(self.server), "libmachine_faults.so")):
+            self.skipTest("sanitizer builds can't step the clock")
+        faults = MachineFaults(self.server, os.path.join(self.root, "no-disk"))
+        cluster = Cluster(self.server, self.root, RETAINING)
+        self.addCleanup(cluster.stop)
+        nodes = [cluster.add(prefix=faults.prefix) for _ in range(3)]
+        cluster.wait_settled()
+
+        def set_time(offset_s):
+            faults.set(clock_offset_s=offset_s)
+            wait_for("the skew shows", lambda: abs(int(nodes[0].field("clock_skew_ms"))) > 3_000_000)
+            nodes[0].call("TORC.RING", "SYNC-CLOCK")
+            wait_for("all nodes follow",
+                     lambda: all(abs(int(node.call("TIME")[0]) - time.time() - offset_s) < 5 for node in nodes))
+            nodes[0].call("TORC.WITH", "W", "all", "SET", "key", offset_s)
+
+        nodes[0].call("SET", "key", "old")
+        self.backup(nodes[0])
+        before = moment()
+        set_time(3600)
+        set_time(0)
+        after = moment()
+        self.backup(nodes[0])
+        target = self.node("target")
+        self.assertIn("clock was set back", self.restore(target, "--at", after, status=2))
+        self.assertNotIn("clock", self.restore(target, "--at", before))
+        self.assertEqual(target.call("GET", "key"), b"old")
+        self.restore(target, "--replace")
+        self.assertEqual(target.call("GET", "key"), b"0")
+
     def test_drained_nodes_keep_the_history_while_they_run_and_a_gap_is_reported(self):
         source = self.cluster("source", 5, *RETAINING, "--cluster-coordinators", "all")
         first, drained = source.nodes[0], source.nodes[3:]

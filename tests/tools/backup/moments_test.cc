@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "engine/archive/misdated_times.h"
+
 namespace torc {
 namespace {
 namespace moments_test {
@@ -67,6 +69,17 @@ TEST(RestorableMoments, AJoiningNodeIsNeededFromTheEndOfItsMove) {
     EXPECT_THAT(restorable_windows(catalog), ElementsAre(TimeWindow{10, 100}));
     EXPECT_EQ(moment_at(catalog, 30)->chains.size(), 2U);
     EXPECT_EQ(moment_at(catalog, 40)->chains.size(), 3U);
+}
+
+TEST(RestorableMoments, ATimeIsMisdatedIfItNeedsAMisdatedLog) {
+    const std::string ring = encode_ring(ring_of(3, 3));
+    Catalog catalog;
+    add_chain(catalog, 1, {10, 100}, {{0, ring}});
+    add_chain(catalog, 2, {10, 100}, {{0, ring}, MisdatedTimes{20, 60}.note(), {20, ring}});
+    add_chain(catalog, 3, {10, 100}, {{0, ring}, MisdatedTimes{40, 80}.note(), {40, ring}});
+    EXPECT_THAT(restorable_windows(catalog), ElementsAre(TimeWindow{10, 100}));
+    for (const int64_t time_ms : {10, 39, 60}) EXPECT_EQ(misdated_since(catalog, time_ms), std::nullopt);
+    for (const int64_t time_ms : {40, 59}) EXPECT_EQ(misdated_since(catalog, time_ms), 20);
 }
 
 TEST(RestorableMoments, TimesArePrintedInUtc) {

@@ -98,20 +98,23 @@ void ArchiveKeeper::publish(uint64_t own_bytes) {
     own_bytes_ = own_bytes;
 }
 
-void ArchiveKeeper::note_misdated_times() {
+/// `ring` is null on a single server.
+void ArchiveKeeper::note_misdated_times(const RingState* ring) {
     const Chain* const chain = parts_->archive.live_chain();
     if (chain == nullptr) return;
     const int64_t history_ms = std::max(chain->until_ms, ms_of_lsn(node_.store->log().last_lsn()));
-    const int64_t now_ms = log_clock_ms(node_);
+    const int64_t now_ms = node_.environment.clock.wall_ms();
     const auto times = parts_->misdating.look(now_ms, history_ms);
     if (!times) return;
     log_warning("The clock was set back: `torc restore --at` may miss the changes of the next {} s",
                 (history_ms - now_ms) / 1000);
     parts_->archive.note_ring(times->note());
+    // The last note before a moment must be its ring.
+    if (ring != nullptr) parts_->archive.note_ring({times->from_ms, encode_ring(*ring)});
 }
 
 void ArchiveKeeper::note_ring() {
-    if (node_.cluster == nullptr) return note_misdated_times();
+    if (node_.cluster == nullptr) return note_misdated_times(nullptr);
     const auto topology = node_.cluster->topology();
     const auto note = [this](int64_t at_ms, const RingState& ring) {
         if (ring.cluster_id == 0 ||
@@ -124,6 +127,7 @@ void ArchiveKeeper::note_ring() {
     for (const auto& [at_ms, ring] : node_.cluster->swaps.take_adopted())
         note(std::min(at_ms, log_clock_ms(node_)), ring);
     note(log_clock_ms(node_), topology->ring->state());
+    if (topology->ring->state().cluster_id != 0) note_misdated_times(&topology->ring->state());
 }
 
 Result<void> ArchiveKeeper::seal(bool with_base) {

@@ -22,6 +22,7 @@
 namespace torc {
 
 struct NodeCore;
+struct RingState;
 
 /// The node's id, or for a single server the id of its directory.
 uint64_t archive_owner(const NodeCore& node);
@@ -61,7 +62,7 @@ class ArchiveKeeper {
 
     RetentionTerms configured_terms() const;
     void note_ring();
-    void note_misdated_times();
+    void note_misdated_times(const RingState* ring);
     void return_log(bool is_wanted);
     void publish(uint64_t own_bytes);
 
