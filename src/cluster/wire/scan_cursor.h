@@ -1,10 +1,12 @@
 // The cursor of SCAN on a cluster. It stays below 2^53, because some clients parse it as a double.
 //
-//   bit    47..52   46          34..45    14..33     0..13
+//   bit    43..52   42          27..41    14..26     0..13
 //          laps     restarted   replica   position   slot
 //
 // At the start of a slot the cursor has no position, and is valid on every replica. Replicas order
 // the keys of a slot differently, so a position is valid only on the replica that has issued it.
+//
+// The bits tell whether the ring has changed, if it has taken at most 127 steps between two calls.
 #pragma once
 
 #include <cstdint>
@@ -17,17 +19,17 @@ namespace torc {
 inline constexpr uint16_t kBusVersionScanPositions = 10;
 
 struct ScanCursor {
-    static constexpr unsigned kPositionBits = 20;
-    static constexpr uint64_t kPositions = uint64_t{1} << kPositionBits, kReplicaTags = uint64_t{1} << 12;
+    static constexpr unsigned kPositionBits = 13;
+    static constexpr uint64_t kPositions = uint64_t{1} << kPositionBits, kReplicaTags = uint64_t{1} << 15;
     /// A cursor modulo this is a place among the keys, which is all that the members below describe. The
     /// higher bits are those of commands/keys/scan_laps.h.
     static constexpr uint64_t kPlaces = kSlots * kPositions * kReplicaTags * 2;
     /// All valid cursors are below this.
-    static constexpr uint64_t kLimit = kPlaces << 6;
+    static constexpr uint64_t kLimit = kPlaces << 10;
 
     SlotId slot = 0;
     uint64_t position = 0;      // the leading bits of a position in the replica's index
-    uint64_t replica = 0;       // the ring's epoch (4 bits), and the replica's place among its members (8)
+    uint64_t replica = 0;       // the ring's epoch (7 bits), and the replica's place among its members (8)
     bool is_restarted = false;  // the slot was begun on another replica before
 
     static constexpr ScanCursor decode(uint64_t number) {

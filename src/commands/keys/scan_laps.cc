@@ -7,7 +7,7 @@
 namespace torc {
 namespace {
 
-constexpr uint64_t kLapGenerations = 8, kNextLaps = 4;
+constexpr uint64_t kLapGenerations = 128, kNextLaps = 4;
 
 }  // namespace
 

@@ -3,7 +3,7 @@
 // the next lap therefore finds what this one has missed. It lists only co-located keys, unless some have left
 // their rule's slot.
 //
-// The state travels in the six highest bits of the cursor: three of Colocation::generation at the last call,
+// The state travels in the ten highest bits of the cursor: seven of Colocation::generation at the last call,
 // two for the kind of the next lap, and one for that of this lap. They are all 0 on a ring that has never had
 // rules.
 //

@@ -64,6 +64,14 @@ TEST(ScanLaps, AScanMissesNoMovingKey) {
     }
 }
 
+TEST(ScanLaps, ACursorNoticesEachMoveWhileItRestsFor127Generations) {
+    Colocation state;
+    const uint64_t resting = ScanLaps(state, 0).cursor_at(kSlots / 2);
+    EXPECT_EQ(ScanLaps(state, resting).cursor_at(0), 0);
+    for (state.generation = 1; state.generation <= 127; ++state.generation)
+        ASSERT_NE(ScanLaps(state, resting).cursor_at(0), 0) << state.generation;
+}
+
 TEST(ScanLaps, AScanEndsWhileAMoveIsStalledAndRepeatsNothingAfterIt) {
     WanderingKeys keys(1);
     for (int i = 0; i < 300; ++i) {
