@@ -18,7 +18,6 @@ namespace torc {
 namespace {
 
 constexpr size_t kDumpedAtOnce = 200;
-constexpr std::string_view kLastSwapField = "last_swapdb_epoch:", kRulesField = "colocation_generation:";
 
 /// Drops the keys that a scan repeats, since Redis refuses a file that has a key twice. A cluster's SCAN
 /// repeats keys only while its cursor stays in their slot, so this holds the names of one slot and one page.
@@ -56,8 +55,7 @@ class ClusterExport {
     }
     Result<Listers> find_listers();
     Result<bool> has_database(unsigned db);
-    Result<std::string> line_of_info(std::string_view field);
-    Result<void> check_unchanged(std::string_view field, std::string_view before, std::string_view event);
+    Result<void> check_unchanged(const ReplyTree& info_before);
     Result<void> add_database(const Listers& listers);
     Result<void> add_listed_by(const std::string& node, size_t listers);
     Result<void> add_keys(const std::string& node, std::span<const ReplyTree> names);
@@ -168,20 +166,19 @@ Result<bool> ClusterExport::has_database(unsigned db) {
     return false;
 }
 
-/// Empty if INFO cluster has no such field.
-Result<std::string> ClusterExport::line_of_info(std::string_view field) {
+/// Fails if keys have got other names since that reply to INFO cluster.
+Result<void> ClusterExport::check_unchanged(const ReplyTree& info_before) {
     const auto info = ask(cluster_.first_node, {"INFO", "cluster"});
     if (!info) return fail(info.error());
-    const size_t at = std::min(info->text.find(field), info->text.size());
-    return info->text.substr(at, info->text.find('\r', at) - at);
-}
-
-Result<void> ClusterExport::check_unchanged(std::string_view field, std::string_view before,
-                                            std::string_view event) {
-    const auto after = line_of_info(field);
-    if (!after) return fail(after.error());
-    if (*after == before) return {};
-    return fail(ErrorKind::refused, fmt::format("{} during the export: try again", event));
+    const auto line_of = [](std::string_view text, std::string_view field) {
+        text.remove_prefix(std::min(text.find(field), text.size()));
+        return text.substr(0, text.find('\r'));
+    };
+    for (const auto& [field, event] : {std::pair{"last_swapdb_epoch:", "SWAPDB ran"},
+                                       std::pair{"colocation_generation:", "keys were co-located"}})
+        if (line_of(info->text, field) != line_of(info_before.text, field))
+            return fail(ErrorKind::refused, fmt::format("{} during the export: try again", event));
+    return {};
 }
 
 Result<void> ClusterExport::add_database(const Listers& listers) {
@@ -208,8 +205,8 @@ Result<void> ClusterExport::run() {
     for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);
     const auto before = find_listers();
     if (!before) return fail(before.error());
-    const auto swap = line_of_info(kLastSwapField), rules = line_of_info(kRulesField);
-    if (!swap || !rules) return fail((swap ? rules : swap).error());
+    const auto info = ask(cluster_.first_node, {"INFO", "cluster"});
+    if (!info) return fail(info.error());
     for (;; ++db_) {
         if (auto added = add_database(*before); !added) return added;
         const auto more = has_database(db_ + 1);
@@ -219,8 +216,7 @@ Result<void> ClusterExport::run() {
     const auto after = find_listers();
     if (!after) return fail(after.error());
     if (*after != *before) return fail(ErrorKind::refused, "slots moved during the export: try again");
-    if (auto same = check_unchanged(kLastSwapField, *swap, "SWAPDB ran"); !same) return same;
-    if (auto same = check_unchanged(kRulesField, *rules, "keys were co-located"); !same) return same;
+    if (auto same = check_unchanged(*info); !same) return same;
     return out_.end();
 }
 

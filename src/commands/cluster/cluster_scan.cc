@@ -81,7 +81,8 @@ void cluster_scan(Call& call, ClusterView& /*view*/) {
     if (!options) return;
     if (options->by_type && !cluster_scan_cc::is_type_name(options->type))
         return call.reply.error(fmt::format("ERR unknown type name '{}'", options->type));
-    const auto at = parse_tagged_cursor(call.args[1]);
+    const std::optional<uint64_t> cursor = cluster_scan_cc::number_of_cursor(call.args[1]);
+    const auto at = cursor ? std::optional(ScanCursor::decode(*cursor)) : std::nullopt;
     if (!at && call.args[1] != "0") return call.reply.error("ERR Invalid cursor");
     if (at && options->slot && at->slot != options->slot)
         return call.reply.error("ERR Cursor slot mismatch with SLOT argument");
@@ -94,7 +95,7 @@ void cluster_scan(Call& call, ClusterView& /*view*/) {
     // The call wasn't routed to the slot that comes next, so this node may not have its keys.
     if (!at || (only && at->slot < *only)) return found.reply(cursor_at(only.value_or(0)));
     if (only && at->slot != *only) return found.reply("0");
-    const uint64_t next = found.scan_from(cluster_scan_cc::number_of_cursor(call.args[1]).value_or(0));
+    const uint64_t next = found.scan_from(cursor.value_or(0));
     found.reply(next == 0 ? "0" : cursor_at(next));
 }
 

@@ -140,13 +140,11 @@ void cells(Call& call) {
 }
 
 void flush_shard(Call& call) {
-    unsigned shard = kShards;
     const std::string_view word = call.args[1];
-    std::from_chars(word.data(), word.data() + word.size(), shard);
-    if (shard >= kShards) return call.reply.error("ERR no such shard");
+    const std::optional<ShardId> shard = flushed_shard(word);
+    if (!shard) return call.reply.error("ERR no such shard");
     const DbId db = cells_of(call).stored_db(call.client.db.load(std::memory_order_relaxed));
-    cells_of(call).flush_shard(static_cast<ShardId>(shard),
-                               word.ends_with(kAllDatabases) ? std::nullopt : std::optional(db));
+    cells_of(call).flush_shard(*shard, word.ends_with(kAllDatabases) ? std::nullopt : std::optional(db));
 }
 
 void expire(Call& call) {
@@ -263,6 +261,12 @@ uint64_t cell_digest(std::string_view cell) {
 uint64_t combined_digest(std::span<const uint64_t> digests) {
     if (digests.size() == 1) return digests[0];
     return hash64({reinterpret_cast<const char*>(digests.data()), digests.size_bytes()}, 0);
+}
+
+std::optional<ShardId> flushed_shard(std::string_view argument) {
+    ShardId shard = kShards;
+    std::from_chars(argument.begin(), argument.end(), shard);
+    return shard < kShards ? std::optional(shard) : std::nullopt;
 }
 
 }  // namespace torc

@@ -51,6 +51,8 @@ extern const CommandSpec kCellsCommand;
 /// Releases that have only one database ignore that ending. Reply: nothing.
 extern const CommandSpec kFlushShardCommand;
 inline constexpr char kAllDatabases = '*';
+/// The shard in that argument; nothing if there is no such shard.
+std::optional<ShardId> flushed_shard(std::string_view argument);
 /// torc.shards set command ...: a prefix that makes KEYS, DBSIZE or RANDOMKEY cover exactly these shards
 /// (shard_set_bytes()).
 inline constexpr std::string_view kForShards = "torc.shards";

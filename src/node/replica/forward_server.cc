@@ -35,9 +35,7 @@ std::optional<ShardId> shard_to_flush(const ForwardMessage& message) {
     if (message.transaction) return std::nullopt;
     const std::vector<std::string_view>& words = message.commands.front();
     if (words.size() != 2 || errand_command(words[0]) != &kFlushShardCommand) return std::nullopt;
-    ShardId shard = kShards;
-    std::from_chars(words[1].data(), words[1].data() + words[1].size(), shard);
-    return shard < kShards ? std::optional(shard) : std::nullopt;
+    return flushed_shard(words[1]);
 }
 
 BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& message) {

@@ -191,9 +191,9 @@ bool KeyRouter::holds_after_ring_step(ClientCore& client, ShardId shard) {
 }
 
 Routed KeyRouter::route_flush(const RouteInput& in) {
-    const int64_t number = parse_integer(in.args[1].substr(0, in.args[1].find(kAllDatabases))).value_or(-1);
-    if (number < 0 || number >= kShards) return Routed::here;  // the command reports the error
-    const auto shard = static_cast<ShardId>(number);
+    const std::optional<ShardId> flushed = flushed_shard(in.args[1]);
+    if (!flushed) return Routed::here;  // the command reports the error
+    const ShardId shard = *flushed;
     const ShardPlan& plan = peers_.plans.plan(shard);
     if (must_relay(in.client, plan, shard) || (!plan.self_owns() && plan.best >= 0))
         return forward_or_redirect(in, static_cast<SlotId>(shard * kSlotsPerShard), plan, true);

@@ -1,7 +1,5 @@
 #include "node/local/dispatch/locked_keys.h"
 
-#include <charconv>
-
 #include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cells/step_commands.h"
@@ -53,9 +51,9 @@ LockCheck check_step(WorkerCore& worker, ClientCore& client, Args args) {
 }
 
 LockCheck check_flush(WorkerCore& worker, ClientCore& client, Args args) {
-    ShardId shard = kShards;
-    std::from_chars(args[1].begin(), args[1].end(), shard);
-    if (shard >= kShards) return {};
+    const std::optional<ShardId> flushed = flushed_shard(args[1]);
+    if (!flushed) return {};
+    const ShardId shard = *flushed;
     // The flush keeps this lock, so no key is locked in between.
     if (!worker.locks.try_take_one(shard)) {
         park_client(worker, client);
