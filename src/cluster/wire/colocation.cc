@@ -36,6 +36,11 @@ std::optional<SlotId> Colocation::other_slot_of(std::string_view key) const {
     return slot != rules.slot_of(key) ? std::optional(slot) : std::nullopt;
 }
 
+boost::container::static_vector<SlotId, 2> Colocation::slots_of(std::string_view key) const {
+    if (const std::optional<SlotId> second = other_slot_of(key)) return {rules.slot_of(key), *second};
+    return {rules.slot_of(key)};
+}
+
 Result<ColocationRules> Colocation::rules_after(const ColocationEdit& edit) const {
     ColocationRules next = rules;
     for (const RulePattern& keys : edit.removed) next.remove(keys);

@@ -10,6 +10,7 @@
 // Thread rule: values.
 #pragma once
 
+#include <boost/container/static_vector.hpp>
 #include <optional>
 
 #include "cluster/wire/colocation_rules.h"
@@ -59,6 +60,8 @@ struct Colocation {
     bool is_moving(std::string_view key) const {
         return __builtin_expect(is_changing(), 0) && other_slot_of(key);
     }
+    /// The slots that may have the key's value: its usual one, and the second one of a moving key.
+    boost::container::static_vector<SlotId, 2> slots_of(std::string_view key) const;
     /// Visits the key's cell name, and the second one of a moving key.
     template <class Visit>
     void for_each_name(DbId stored_db, std::string_view key, const Visit& visit) const {

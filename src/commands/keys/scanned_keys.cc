@@ -11,7 +11,7 @@ namespace {
 
 bool may_be_in_slot(const Colocation* colocation, std::string_view key, SlotId slot) {
     if (colocation == nullptr) return key_slot(key) == slot;
-    return colocation->rules.slot_of(key) == slot || colocation->other_slot_of(key) == slot;
+    return std::ranges::count(colocation->slots_of(key), slot) != 0;
 }
 
 }  // namespace

@@ -58,9 +58,7 @@ std::string combine_scans(std::span<const std::string_view> replies, uint64_t fi
     std::vector<std::string_view> keys;
     for (const ReplyTree& page : pages)
         for (const ReplyTree& key : page.items[1].items)
-            if (colocation.rules.slot_of(key.text) <= last_slot ||
-                colocation.other_slot_of(key.text).value_or(kSlots) <= last_slot)
-                keys.emplace_back(key.text);
+            if (std::ranges::min(colocation.slots_of(key.text)) <= last_slot) keys.emplace_back(key.text);
     Buffer bytes;
     ReplyWriter reply(bytes);
     reply.array(2);

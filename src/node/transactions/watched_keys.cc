@@ -36,10 +36,8 @@ void keep_versions(WatchedKeys& watched, DbId db, const ShardStep& step, const S
 
 bool WatchedKeys::covers_slots_of(const Colocation& colocation) const {
     return std::ranges::all_of(versions, [&](const auto& watched) {
-        const std::string& key = watched.first.second;
-        const SlotId usual = colocation.rules.slot_of(key);
-        return watched.second.contains(usual) &&
-               watched.second.contains(colocation.other_slot_of(key).value_or(usual));
+        return std::ranges::all_of(colocation.slots_of(watched.first.second),
+                                   [&](SlotId slot) { return watched.second.contains(slot); });
     });
 }
 

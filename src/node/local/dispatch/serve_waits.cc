@@ -1,7 +1,6 @@
 #include "node/local/dispatch/serve_waits.h"
 
 #include <algorithm>
-#include <boost/container/static_vector.hpp>
 #include <optional>
 #include <set>
 #include <utility>
@@ -251,16 +250,19 @@ bool call_rest_of_queue(WorkerCore& worker, const KeyWait& silent, const std::st
     Waits firsts = waits.firsts(silent.db, key);
     std::erase_if(firsts, [&](const auto& first) { return first->queue != silent.queue; });
     if (firsts.empty()) return true;
-    const CellName name = worker.run.name_of(silent.db, key);
-    const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
-    if (!worker.locks.try_take_one(at.shard())) return false;
-    (void)load_in_place(worker.run.store, 0, at);  // the value may have left memory since it was written
-    const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
-    worker.locks.release();
-    walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
-        call_wait(worker, wait, key, type, kShortReservationNs);
-        return Next::wait;
-    });
+    for (const SlotId slot : worker.run.colocation.slots_of(key)) {
+        const CellName name(worker.run.databases.stored(silent.db), key, slot);
+        const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
+        if (!worker.locks.try_take_one(at.shard())) return false;
+        (void)load_in_place(worker.run.store, 0, at);  // the value may have left memory since it was written
+        Waits served = firsts;
+        const std::optional<ValueType> type = look_at_cell(worker.run.store, at, served);
+        worker.locks.release();
+        walk_waits(waits, key, std::move(served), [&](KeyWait& wait) {
+            call_wait(worker, wait, key, type, kShortReservationNs);
+            return Next::wait;
+        });
+    }
     return true;
 }
 
@@ -283,17 +285,10 @@ void call_first_waiters(WorkerCore& worker, DbId db, const std::string& key, Slo
     });
 }
 
-/// The value of a moving key may be in either of two slots.
-boost::container::static_vector<SlotId, 2> slots_with_value(const RunningCommand& run, std::string_view key) {
-    if (const std::optional<SlotId> other = run.colocation.other_slot_of(key))
-        return {run.slot_of(key), *other};
-    return {run.slot_of(key)};
-}
-
 /// Returns false if another thread holds the shard.
 bool lock_and_call(WorkerCore& worker, DbId db, const std::string& key, int64_t reserve_ns) {
     if (worker.node.key_waits.firsts(db, key).empty()) return true;
-    for (const SlotId slot : slots_with_value(worker.run, key)) {
+    for (const SlotId slot : worker.run.colocation.slots_of(key)) {
         if (!worker.locks.try_take_one(shard_of(slot))) return false;
         call_first_waiters(worker, db, key, slot, reserve_ns);
         worker.locks.release();
@@ -415,7 +410,7 @@ void call_under_locks(WorkerCore& worker, ClientCore& client, const CommandSpec&
     for (auto& noted : std::exchange(ready, {})) {
         if (!seen.insert(noted).second) continue;
         bool is_locked = false;
-        for (const SlotId slot : slots_with_value(worker.run, noted.second)) {
+        for (const SlotId slot : worker.run.colocation.slots_of(noted.second)) {
             if (!worker.locks.holds(shard_of(slot))) continue;
             call_first_waiters(worker, noted.first, noted.second, slot, kReservationNs);
             is_locked = true;
