@@ -44,6 +44,8 @@ class Functions {
     };
     /// Runs a function that is known and replies.
     virtual void call(Call& call, const Request& request) = 0;
+    /// Takes back what the running command's calls have changed in their libraries' variables.
+    virtual void restore_variables() {}
 
     // ---- changes: on disk when they return. An error's message is the whole reply, and nothing has changed.
     /// Returns the library's name.

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "script/saved_variables.h"
+
 namespace torc {
 
 FunctionEngine::FunctionEngine(size_t max_bytes) : machine_(max_bytes, ScriptKind::function) {}
@@ -22,8 +24,26 @@ Result<std::vector<RegisteredFunction>> FunctionEngine::load(std::string_view co
 }
 
 void FunctionEngine::forget(const std::vector<RegisteredFunction>& functions) {
-    for (const RegisteredFunction& function : functions)
+    forget_saved_variables();
+    for (const RegisteredFunction& function : functions) {
+        costly_to_save_.erase(function.callback);
         luaL_unref(machine_.lua(), LUA_REGISTRYINDEX, function.callback);
+    }
+}
+
+void FunctionEngine::save_variables_of(const RegisteredFunction& function, bool must_be_cheap) {
+    if (must_be_cheap && costly_to_save_.contains(function.callback)) return forget_saved_variables();
+    lua_rawgeti(machine_.lua(), LUA_REGISTRYINDEX, function.callback);
+    if (!save_variables(machine_.lua(), must_be_cheap ? kMaxCheaplySavedValues + 1 : SIZE_MAX))
+        costly_to_save_.insert(function.callback);
+}
+
+void FunctionEngine::restore_saved_variables() {
+    restore_variables(machine_.lua());
+}
+
+void FunctionEngine::forget_saved_variables() {
+    drop_saved_variables(machine_.lua());
 }
 
 void FunctionEngine::run(const RegisteredFunction& function, std::span<const std::string_view> keys,

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -30,10 +31,21 @@ class FunctionEngine {
     void run(const RegisteredFunction& function, std::span<const std::string_view> keys,
              std::span<const std::string_view> arguments, ScriptHost& host, ReplyWriter& reply);
 
+    // ---- taking runs back (saved_variables.h)
+    /// Each call of a function may have to save its variables, so only a few are worth it.
+    static constexpr size_t kMaxCheaplySavedValues = 1000;
+
+    /// Adds the variables that the function can reach to the saved ones. With `must_be_cheap`, nothing stays
+    /// saved if they are more than that many, or have ever been.
+    void save_variables_of(const RegisteredFunction& function, bool must_be_cheap);
+    void restore_saved_variables();
+    void forget_saved_variables();
+
     size_t used_bytes() const { return machine_.used_bytes(); }
 
   private:
     LuaMachine machine_;
+    std::set<int> costly_to_save_;  // callbacks
 };
 
 }  // namespace torc

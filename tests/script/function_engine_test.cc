@@ -53,6 +53,49 @@ TEST_F(FunctionEngineTest, ALibraryTellsWhatItHas) {
     EXPECT_EQ(run((*functions)[1]), "+ping\r\n");
 }
 
+TEST_F(FunctionEngineTest, RestoringTakesBackUpvaluesAndTheTablesThatTheyReach) {
+    const auto functions = engine.load(R"(
+        local calls, unset, state = 0, nil, {list = {'a'}, gone = 1}
+        state.self = state
+        local function count() calls = calls + 1 end
+        redis.register_function('change', function()
+            count()
+            unset, state.gone, state.list[#state.list + 1] = 'set', nil, 'b'
+            setmetatable(state.self, {__index = function() return 'inherited' end})
+        end)
+        redis.register_function('show', function()
+            return {calls, tostring(unset), tostring(state.gone), table.concat(state.list)}
+        end))",
+                                       host);
+    ASSERT_TRUE(functions) << functions.error().message;
+    const RegisteredFunction &change = functions->at(0), &show = functions->at(1);
+    for (int round = 0; round < 2; ++round) {
+        const std::string before = run(show);
+        for (int calls = 0; calls < 2; ++calls) {
+            engine.save_variables_of(change, true);
+            run(change);
+        }
+        EXPECT_NE(run(show), before);
+        engine.restore_saved_variables();
+        EXPECT_EQ(run(show), before);
+        run(change);
+    }
+}
+
+TEST_F(FunctionEngineTest, ManyVariablesAreSavedOnlyAtAnyCost) {
+    const auto functions = engine.load(
+        "\nlocal list = {} for i = 1, 5000 do list[i] = i end "
+        "redis.register_function('grow', function() list[#list + 1] = 0 return #list end)",
+        host);
+    ASSERT_TRUE(functions) << functions.error().message;
+    for (const bool must_be_cheap : {true, false}) {
+        engine.save_variables_of(functions->front(), must_be_cheap);
+        run(functions->front());
+        engine.restore_saved_variables();
+    }
+    EXPECT_EQ(run(functions->front()), ":5002\r\n");
+}
+
 TEST_F(FunctionEngineTest, WhatFailsLeavesNothing) {
     for (const char* code : {"", "\nnot lua", "\nredis.call('ping')", "\nmath.x = 1", "\nx = 1",
                              "\nredis.register_function('f', function() end) redis.nosuch()"})

@@ -82,6 +82,7 @@ struct WorkerCore : ClientThread {
     RunningCommand run;
     RecordUndo undo{run.store};  // of an optimistic script on a single server
     WorkspaceRun* workspace_run = nullptr;  // set if it runs on private copies (dispatch/workspace_run.h)
+    bool has_called_function = false;       // in a run that may be taken back (dispatch/script_retry.h)
     ChangeDraft effects;  // for followers
     std::vector<std::unique_ptr<StoreKeyspace>> keyspaces;  // by logical database
     std::vector<KeyPosition> key_positions;

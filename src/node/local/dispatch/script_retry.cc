@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "commands/command_table.h"
+#include "commands/functions.h"
+#include "commands/node_view.h"
 #include "keyspace/cells/cell_store.h"
 #include "node/local/core/command_databases.h"
 #include "node/local/dispatch/command_keys.h"
@@ -99,7 +101,17 @@ void note_inner_command(WorkerCore& worker, const ClientCore& client, const Comm
     keep_script(worker);
 }
 
+bool may_run_again(const WorkerCore& worker) {
+    return worker.workspace_run != nullptr ||
+           (worker.run.cells != nullptr && worker.run.cells->undo.is_recording());
+}
+
+void take_back_function_calls(WorkerCore& worker) {
+    if (std::exchange(worker.has_called_function, false)) worker.node.view->functions().restore_variables();
+}
+
 void keep_script(WorkerCore& worker) {
+    worker.has_called_function = false;
     if (worker.run.cells == nullptr) return worker.undo.clear();
     if (CellUndo& undo = worker.run.cells->undo; undo.is_recording()) undo.end();
 }
@@ -117,6 +129,7 @@ void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec&
         run.cells->undo.roll_back(run.batch, worker.now_ms);
     else
         worker.undo.roll_back(run.batch, run.pages);
+    take_back_function_calls(worker);
     run.changes.clear();
     run.patched_changes.clear();
     run.long_contexts.clear();

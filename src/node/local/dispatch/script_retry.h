@@ -34,6 +34,10 @@ bool record_inner_command(WorkerCore& worker, const ClientCore& client, const Co
 /// Does that on a cluster node, unless the script is optimistic. A command with effects that can't be taken
 /// back, such as FUNCTION LOAD, ends the recording. Throws ScriptRunsAgain if the record is full.
 void note_inner_command(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args);
+/// True on a cluster if the running command is being recorded, or runs in a workspace.
+bool may_run_again(const WorkerCore& worker);
+/// Gives the libraries whose functions such a run has called their earlier variables.
+void take_back_function_calls(WorkerCore& worker);
 /// Ends the recording, if there is one.
 void keep_script(WorkerCore& worker);
 /// Must be asked, between the commands of a script, before ScriptRunsAgain is thrown.

@@ -146,6 +146,8 @@ bool run_in_workspace(WorkspaceRun& run, ClientCore& client, const CommandSpec& 
     worker.workspace_run = &run;
     workspace_run_cc::run_whole(client, spec, args);
     worker.workspace_run = nullptr;
+    if (!run.workspace.is_complete()) take_back_function_calls(worker);
+    worker.has_called_function = false;
 
     const uint64_t ns =
         worker.node.environment.traces_have_times ? Stopwatch::to_ns(Stopwatch::ticks() - start) : 0;

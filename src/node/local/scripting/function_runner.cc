@@ -12,7 +12,10 @@
 #include "commands/node_view.h"
 #include "commands/script/shebang.h"
 #include "export/function_file.h"
+#include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/script_retry.h"
 #include "node/local/scripting/script_run.h"
 #include "node/local/scripting/script_runner.h"
 #include "node/local/scripting/shared_functions.h"
@@ -109,11 +112,19 @@ void FunctionRunner::call(Call& call, const Request& request) {
     const RegisteredFunction& function = library->functions[at];
     const ScriptRun::Terms terms{Scripts::Kind::function, function.name, call.args, function.flags,
                                  request.read_only};
-    ScriptRun::run(node_.clients.core_of(call.client), call, terms,
-                   [&](ScriptHost& host, ReplyWriter& reply) {
-                       engine().run(function, request.keys, request.arguments, host, reply);
-                   });
+    ClientCore& client = node_.clients.core_of(call.client);
+    if (WorkerCore& worker = client.worker; may_run_again(worker)) {
+        if (!std::exchange(worker.has_called_function, true)) engine().forget_saved_variables();
+        engine().save_variables_of(function, worker.workspace_run == nullptr);
+    }
+    ScriptRun::run(client, call, terms, [&](ScriptHost& host, ReplyWriter& reply) {
+        engine().run(function, request.keys, request.arguments, host, reply);
+    });
     memory_bytes_.store(engine().used_bytes(), std::memory_order_relaxed);
+}
+
+void FunctionRunner::restore_variables() {
+    engine().restore_saved_variables();
 }
 
 Result<std::shared_ptr<const FunctionRunner::Loaded>> FunctionRunner::compile(std::string_view code,

@@ -30,6 +30,7 @@ class FunctionRunner final : public Functions {
     void load_pending() override;
     bool knows(std::string_view function) const override;
     void call(Call& call, const Request& request) override;
+    void restore_variables() override;
     Result<std::string> load(std::string_view code, bool replace) override;
     Result<void> remove(std::string_view library) override;
     Result<void> remove_all() override;
