@@ -227,6 +227,16 @@ class Leaderless(FiveNodes):
         self.assertEqual(self.client.pipeline([("EVAL", "redis.call('MSET', 'c', 1, 'd', 1)", 0)])[0].code, "OOM")
         self.assertEqual(self.client.call("EVAL", "return redis.call('DEL', 'a', 'b')", 0), 2)
 
+    def test_a_transaction_waits_while_a_migration_holds_its_key(self):
+        self.client.call("SET", "sent", "old")
+        for digest in ("", "outdated"):
+            self.client.call("TORC.MIGRATE", "TAKE", "sent", "token", digest, 5000)
+        self.clients[1].send([("RENAME", "sent", "renamed")])
+        time.sleep(0.3)
+        self.assertEqual(self.client.call("GET", "sent"), b"old")
+        self.client.call("TORC.MIGRATE", "RELEASE", "sent", "token")
+        self.assertEqual(self.clients[1].read(), b"OK")
+
     def test_functions_are_not_changed_after_a_script(self):
         reply = transaction(self.client, ("EVAL", "return 1", 2, "a", "b"), ("FUNCTION", "FLUSH"))
         self.assertIn("can't change functions", str(reply))
@@ -272,6 +282,20 @@ class Leaderless(FiveNodes):
         self.client.call("PUBLISH", "news", "end")
         self.assertEqual([listener.read()[2], listener.read()[2]], [b"once", b"end"])
         self.assertEqual(self.client.call("SCARD", "set"), 999)
+
+    def test_a_function_that_runs_again_changes_its_variables_once(self):
+        self.client.call("SET", "setting", "found")
+        self.client.call("FUNCTION", "LOAD", "REPLACE", "#!lua name=counting\n local calls, cache = 0, {} "
+                         "redis.register_function('next', function() calls = calls + 1 "
+                         "if cache.setting == nil then cache.setting = redis.call('GET', 'setting') end "
+                         "return {calls, redis.call('INCR', 'call:' .. calls), cache.setting} end)")
+        self.addCleanup(self.client.call, "FUNCTION", "FLUSH")
+        for calls in (1, 2, 3):
+            self.assertEqual(self.client.call("FCALL", "next", 0), [calls, 1, b"found"])
+        # The first key's coordinator begins these calls, and the executor may be another node.
+        for _ in range(3):
+            self.client.call("FCALL", "next", 1, "first")
+        self.assertLessEqual(set(self.client.call("KEYS", "call:*")), {b"call:%d" % calls for calls in range(1, 7)})
 
     def test_a_pipeline_keeps_its_order_around_a_script_with_undeclared_keys(self):
         script = "redis.call('INCR', 'other') return redis.call('INCR', KEYS[1])"

@@ -6,10 +6,13 @@
 #include <set>
 #include <utility>
 
+#include "cluster/wire/cell_name.h"
 #include "commands/command_table.h"
+#include "keyspace/cells/step_commands.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/dispatch/accounting.h"
 #include "node/local/dispatch/gates.h"
+#include "transaction/step_codec.h"
 
 namespace torc {
 
@@ -101,9 +104,17 @@ bool waits_for_migration(const WorkerCore& worker, const ClientState& client, co
         return std::ranges::any_of(client.queue, [&](const QueuedCommand& queued) {
             return waits_for_migration(worker, client, *queued.spec, views_of(queued));
         });
-    if (!may_change_data(spec) || (spec.flags & (kPassesHolds | kInternal)) != 0) return false;
-    return any_key(spec, args,
-                   [&](std::string_view key) { return worker.node.migrating.holds(key, worker.now_ms); });
+    if (!may_change_data(spec)) return false;
+    const auto is_held = [&](std::string_view key) {
+        return worker.node.migrating.holds(key, worker.now_ms);
+    };
+    // A cross-shard transaction waits before it locks. Its later steps must go on, or MIGRATE would wait for
+    // it.
+    if ((spec.flags & kTransactionStep) != 0)
+        return may_meet_locks(args[kStepBytesAt]) &&
+               std::ranges::any_of(args.subspan(kStepKeysAt),
+                                   [&](std::string_view name) { return is_held(split_cell_name(name).key); });
+    return (spec.flags & (kPassesHolds | kInternal)) == 0 && any_key(spec, args, is_held);
 }
 
 }  // namespace torc
