@@ -21,9 +21,9 @@ void TransactionAttempt::fetch(std::vector<ShardStep> steps, OnFetched on_fetche
     const auto end_round = [this] { std::exchange(on_round_end_, nullptr)(std::nullopt); };
     if (has_locks() || steps.front().kind != StepKind::lock) return send_round(std::move(steps), end_round);
 
-    // Recovery takes an attempt for ended if its primary shard doesn't know it, so that lock comes first.
     ref_.primary = steps.front().shard;
-    if (mutant("primary-not-first")) return send_round(std::move(steps), end_round);
+    steps.front().is_first_lock = terms_.expects_conflict || steps.size() == 1;
+    if (!terms_.expects_conflict) return send_round(std::move(steps), end_round);
     std::vector<ShardStep> first;
     first.push_back(std::move(steps.front()));
     steps.erase(steps.begin());

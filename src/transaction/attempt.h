@@ -1,7 +1,7 @@
 // One attempt of a transaction, on its executor: two-phase locking and two-phase commit, in which a lock is
 // the shard's vote (docs/internals/transactions.md).
 //
-//   fetch() ... fetch()   lock the primary shard, then all others at once, as often as the command needs more
+//   fetch() ... fetch()   lock the shards, as often as the command needs more
 //   commit()              store the record in the primary shard, apply it in the others, and last there
 //
 // A lock step is never sent twice: any failure ends the attempt. So a lock that arrives late belongs to an
@@ -25,13 +25,16 @@ enum class CommitOutcome : uint8_t {
 class TransactionAttempt : public std::enable_shared_from_this<TransactionAttempt> {
   public:
     struct Terms {
-        AttemptId id;
+        AttemptId id = {};
         TransactionAge age;
         bool is_linearizable = false;
         int64_t patience_ms = 0;  // for which commit() sends a step again
         /// Other nodes leave the attempt's locks alone while this lives.
         std::shared_ptr<void> registration = nullptr;
         bool moves_keys = false;
+        /// The attempt takes its first lock alone. That costs a round trip, but it can wait there for any
+        /// other attempt, where it would otherwise have to give way to an older one.
+        bool expects_conflict = true;
     };
     struct Failure {
         ShardStep step;

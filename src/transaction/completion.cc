@@ -17,6 +17,7 @@ void apply_steps(const SharedStepPort& port, std::vector<ShardStep> steps, int64
                          applied->is_complete &= !reply.is_failure();
                          applied->is_exact &=
                              !has_changes || (reply.status == StepStatus::done && !was_in_doubt);
+                         applied->is_exact &= !reply.was_recovered && !reply.is_failure();
                          applied->is_partial |= reply.status == StepStatus::partly_applied;
                          finished(true);
                      });

@@ -9,7 +9,7 @@
 namespace torc {
 namespace {
 
-constexpr char kLockField = 'l', kRecordField = 'r', kAbortField = 'a';
+constexpr char kLockField = 'l', kRecordField = 'r', kAbortField = 'a', kRecoveryField = 'v';
 
 std::string field_name(char kind, const AttemptId& attempt) {
     WireWriter out;
@@ -108,7 +108,7 @@ LockVerdict LockTable::judge(const ShardStep& step, const IsLapsed& is_lapsed) c
     const std::vector<uint64_t> keys = keys_after(step, held);
     const std::vector<AttemptLock> all = locks();
     const bool is_full = step.kind == StepKind::lock && !held && all.size() >= kMaxAttempts;
-    const bool holds_locks = step.kind == StepKind::lock && !step.is_first_lock();
+    const bool holds_locks = step.kind == StepKind::lock && !step.is_first_lock;
     LockVerdict verdict = LockVerdict::free;
     for (const AttemptLock& other : all) {
         if (other.attempt == step.attempt || !(is_full || overlap(keys, other.keys))) continue;
@@ -125,10 +125,10 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
     const bool holds = lock_of(attempt).has_value();
     const bool needs_lock = step.kind == StepKind::commit || step.kind == StepKind::apply ||
                             step.kind == StepKind::resolve || step.extends;
+    StepReply reply{.was_recovered = step.kind == StepKind::apply && has(kRecoveryField, attempt)};
     if (needs_lock && !holds && !(step.kind == StepKind::apply && mutant("applied-without-lock"))) {
-        if (!fields_.find(field_name(kAbortField, attempt))) return {StepStatus::absent};
-        put(kAbortField, attempt, {});  // the earlier write may not be replicated
-        return {StepStatus::aborted};
+        reply.status = refuse_without_lock(step);
+        return reply;
     }
     switch (step.kind) {
         case StepKind::lock:
@@ -144,6 +144,7 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
             break;
         case StepKind::forget:
             erase(kAbortField, attempt);
+            erase(kRecoveryField, attempt);
             if (!holds) erase(kRecordField, attempt);  // a leaderless commit that lost against an abort
             break;
         case StepKind::read:
@@ -151,11 +152,21 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
         case StepKind::end_wait:
             break;
     }
-    return {};
+    return reply;
+}
+
+StepStatus LockTable::refuse_without_lock(const ShardStep& step) {
+    if (has(kAbortField, step.attempt)) {
+        put(kAbortField, step.attempt, {});  // the earlier write may not be replicated
+        return StepStatus::aborted;
+    }
+    if (step.kind == StepKind::resolve && !mutant("late-lock-granted")) put(kRecoveryField, step.attempt, {});
+    return StepStatus::absent;
 }
 
 StepStatus LockTable::lock(const ShardStep& step, int64_t now_ms) {
     const std::optional<AttemptLock> held = lock_of(step.attempt);
+    if (!held && has(kRecoveryField, step.attempt)) return StepStatus::aborted;
     const AttemptLock next{step.attempt,    step.age,
                            step.primary,    held ? held->locked_ms : now_ms,
                            step.moves_keys, keys_after(step, held)};
@@ -166,11 +177,16 @@ StepStatus LockTable::lock(const ShardStep& step, int64_t now_ms) {
 StepReply LockTable::resolve(const AttemptId& attempt) {
     if (std::optional<std::string> record = record_of(attempt)) {
         put(kRecordField, attempt, *record);  // the executor's write may not be replicated
+        if (!mutant("recovery-unreported")) put(kRecoveryField, attempt, {});
         return {StepStatus::committed, std::move(*record)};
     }
     if (!mutant("aborted-attempt-goes-on")) erase(kLockField, attempt);
     put(kAbortField, attempt, {});
     return {StepStatus::aborted};
+}
+
+bool LockTable::has(char kind, const AttemptId& attempt) const {
+    return fields_.find(field_name(kind, attempt)).has_value();
 }
 
 void LockTable::put(char kind, const AttemptId& attempt, std::string_view value) {

@@ -1,12 +1,13 @@
 // The locks and commit records of one shard, and the rules by which steps change them. The table is a hidden
-// hash, so replication, repair and ring changes carry it like any key. An attempt has up to two fields:
+// hash, so replication, repair and ring changes carry it like any key. An attempt may have these fields:
 //
 //   lock                   it runs. In a shard other than its primary one, it may have committed
 //   lock and record        it has committed (primary shard only)
 //   abort mark             another node has aborted it, and its executor may not know (primary shard only)
+//   recovery mark          another node has found its record, or no lock. It gets no lock any more (likewise)
 //
-// The lock in the primary shard is taken first, and outlasts all changes to other shards. So an attempt
-// without that lock has nothing left to apply.
+// An attempt commits only with the lock in its primary shard, which outlasts all changes to other shards. So
+// an attempt without that lock has nothing to apply, and the mark keeps it that way.
 //
 // Thread rule: that of the hash.
 #pragma once
@@ -66,6 +67,8 @@ class LockTable {
   private:
     StepStatus lock(const ShardStep& step, int64_t now_ms);
     StepReply resolve(const AttemptId& attempt);
+    StepStatus refuse_without_lock(const ShardStep& step);
+    bool has(char kind, const AttemptId& attempt) const;
     void put(char kind, const AttemptId& attempt, std::string_view value);
     void erase(char kind, const AttemptId& attempt);
 

@@ -63,7 +63,7 @@ enum class StepKind : uint8_t {
     commit,    // stores the commit record in the primary shard
     apply,     // applies the attempt's changes, if it has any here, and unlocks
     resolve,   // aborts the attempt in its primary shard, unless it has committed
-    forget,    // removes the mark that `resolve` has left
+    forget,    // removes the marks that `resolve` has left
     end_wait,  // takes a blocked command out of its keys' queues
 };
 inline constexpr size_t kStepKinds = 8;
@@ -86,9 +86,8 @@ struct ShardStep {
     ShardId primary = 0;
     bool extends = false;            // the attempt has locks in this shard already
     bool yields_to_waiters = false;  // it may take elements that are reserved for blocked clients
-
-    /// True for an attempt's first lock. It holds nothing yet, so its waiting can't cause a deadlock.
-    bool is_first_lock() const { return shard == primary && !extends; }
+    /// The attempt holds and requests no other lock, so its waiting can't cause a deadlock.
+    bool is_first_lock = false;
 };
 
 enum class StepStatus : uint8_t {
@@ -132,6 +131,7 @@ struct StepReply {
     std::vector<FetchedCell> cells = {};      // for each key of a read or lock
     std::vector<ShardListing> listings = {};  // for each request
     uint64_t least_sequence = 0;              // from `lock`: of the stream ids that its coordinator makes
+    bool was_recovered = false;               // from `apply`: recovery may have applied the record too
 
     bool is_failure() const { return status >= StepStatus::failed; }
 };

@@ -56,6 +56,7 @@ std::string encode_step(const ShardStep& step) {
         out.varint(step.primary);
         out.u8(step.extends ? 1 : 0);
         out.u8(step.yields_to_waiters ? 1 : 0);
+        out.u8(step.is_first_lock ? 1 : 0);
     }
     for (const StepKey& key : step.keys) {
         out.u8(key.wants_cell ? 1 : 0);
@@ -82,6 +83,7 @@ std::optional<ShardStep> decode_step(std::string_view bytes, std::span<const std
         step.primary = read_shard(in);
         step.extends = in.flag();
         step.yields_to_waiters = in.flag();
+        step.is_first_lock = in.flag();
     }
     for (const std::string_view name : names) {
         StepKey& key = step.keys.emplace_back(std::string(name), in.flag());
@@ -117,6 +119,7 @@ std::string encode_step_reply(const StepReply& reply) {
         });
     });
     out.varint(reply.least_sequence);
+    out.u8(reply.was_recovered ? 1 : 0);
     return out.take();
 }
 
@@ -137,6 +140,7 @@ std::optional<StepReply> decode_step_reply(std::string_view bytes) {
         });
     });
     reply.least_sequence = in.varint();
+    reply.was_recovered = in.flag();
     return in.finish(std::move(reply));
 }
 

@@ -1,4 +1,5 @@
 // Co-location on five simulated nodes: keys move under load, and with a fault at each step.
+#include "commands/client_state.h"
 #include "keyspace/cluster_state/transaction_state.h"
 #include "resp/reply_tree.h"
 #include "sim/cluster_probes.h"
@@ -203,6 +204,46 @@ TEST_P(KeyMoves, BlockedClientsAreCalledInOrderUnderEitherName) {
         EXPECT_THAT(read(consumers[i], 200 * kMs), testing::EndsWith(bulk(std::to_string(i))));
 }
 
+TEST_P(KeyMoves, ReadersOfAStreamMissNoEntryInAnyPhase) {
+    std::vector<Connection> readers;
+    for (unsigned machine = 0; machine < 5; ++machine) readers.push_back(connect(machine));
+    const Connection writer = connect(3);
+    cluster_.run_for(10 * kMs);
+    for (int id = 1; ring(0).colocation.generation < 4; ++id) {
+        ASSERT_LT(id, 500);
+        if (!ring(0).colocation.is_changing())
+            write(connect(0), {ring(0).colocation.rules.empty() ? "TORC.RING COLOCATE ADD " + home_ + " key*"
+                                                                : "TORC.RING COLOCATE REMOVE key*"});
+        for (size_t i = 0; i < readers.size(); ++i)
+            write(readers[i], {"XREAD BLOCK 0 STREAMS " + x_ + ((i + id) % 2 == 0 ? " $" : " other $ $")});
+        ASSERT_TRUE(run_until(5 * kS, [&] {
+            return std::ranges::all_of(readers, [](const Connection& reader) {
+                return reader.session->lock()->state().block_status.is_blocked();
+            });
+        }));
+        cluster_.run_for(id % 4 * 70 * kMs);
+        write(writer, {fmt::format("XADD {} {}-1 f v", x_, id)});
+        ASSERT_TRUE(run_until(5 * kS, [&] {
+            return std::ranges::none_of(readers,
+                                        [](const Connection& reader) { return reader.received->empty(); });
+        })) << id;
+        for (const Connection& reader : readers)
+            ASSERT_THAT(std::exchange(*reader.received, {}), testing::HasSubstr(fmt::format("{}-1", id)));
+    }
+}
+
+TEST_P(KeyMoves, AWriteThatAReplicaHasMissedMovesToo) {
+    cluster_.crash(1);
+    cluster_.run_for(5 * kS);
+    ASSERT_EQ(ask(0, "RPUSH " + x_ + " a"), ":1\r\n");
+    ASSERT_TRUE(cluster_.start(1));
+    const std::string add_rule = "TORC.RING COLOCATE ADD " + home_ + " key*";
+    for (int tries = 0; tries < 100 && !ring(0).colocation.has_rules(); ++tries) ask(0, add_rule);
+    settle();
+    EXPECT_EQ(core(2).cells[shard_of(key_slot(home_))].keys, 1);
+    EXPECT_EQ(elements(), "a");
+}
+
 TEST_P(KeyMoves, CachingClientsHearOfWritesButNotOfMoves) {
     const Connection client = connect(0);
     ask(client, {"HELLO 3", "CLIENT TRACKING ON BCAST NOLOOP", "SET " + x_ + " 1"});
@@ -277,6 +318,19 @@ TEST_P(KeyMoves, TheRingLearnsABusyQueue) {
 
 INSTANTIATE_TEST_SUITE_P(Leaderless, KeyMoves, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Linearizable, KeyMoves, testing::Values(true));
+
+class KeysOfTwoDatacenters : public LeaderClientsFixture {
+  protected:
+    KeysOfTwoDatacenters()
+        : LeaderClientsFixture({.datacenters = 2, .threads = 2, .directives = {"--replication-factor", "1"}},
+                               4) {}
+};
+
+/// The other datacenter could get the deletion under the old name before the value under the new one.
+TEST_F(KeysOfTwoDatacenters, DoNotMove) {
+    EXPECT_THAT(ask(0, "TORC.RING COLOCATE ADD key*"), testing::HasSubstr("datacenter"));
+    EXPECT_FALSE(ring(0).colocation.has_rules());
+}
 
 }  // namespace
 }  // namespace torc

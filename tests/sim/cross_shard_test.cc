@@ -42,7 +42,8 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
                core(2).transactions->shards.changes(shard_of(key_slot(y_)));
     }
 
-    /// Moves an element as far as this: 1 x locked, 2 y locked, 3 committed, 4 y changed, 5 x changed.
+    /// Moves an element as far as this: 1 one key locked, 2 both locked, 3 committed, 4 y changed, 5 x
+    /// changed.
     Connection begin_move(uint64_t steps) {
         ask(connect(0), {"DEL " + x_, "DEL " + y_, "RPUSH " + x_ + " job"});
         const Connection client = connect(0);
@@ -50,7 +51,7 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
         for (int i = 0; i < 100'000 && steps != 0; ++i) {
             const uint64_t before = table_changes();
             cluster_.run_for(5);
-            if (table_changes() != before) --steps;
+            steps -= std::min(steps, table_changes() - before);
         }
         EXPECT_EQ(steps, 0);
         return client;
@@ -117,8 +118,9 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
                 if (last_changes()[shard] != before[shard]) steps.push_back(last_changes()[shard]);
         }
         EXPECT_EQ(read(client), bulk("job"));
-        EXPECT_EQ(steps.size(), 5U);
-        for (size_t i = 1; i < steps.size(); ++i) EXPECT_GT(steps[i], steps[i - 1]) << "step " << i + 1;
+        ASSERT_EQ(steps.size(), 5U);
+        std::sort(steps.begin(), steps.begin() + 2);  // the locks are taken at the same time
+        for (size_t i = 2; i < steps.size(); ++i) EXPECT_GT(steps[i], steps[i - 1]) << "step " << i + 1;
         cluster_.run_for(2 * kS);
     }
 
@@ -215,6 +217,59 @@ TEST_P(CrossShard, AReadOfBothKeysNeverSeesHalfAMove) {
     }
 }
 
+TEST_P(CrossShard, TheNextCoordinatorKnowsTheLockOfACommittedMove) {
+    begin_move(3);
+    cluster_.freeze(0);
+    cluster_.crash(2);
+    EXPECT_EQ(ask(4, "LLEN " + y_), ":1\r\n");
+}
+
+TEST_P(CrossShard, OfTwoScriptsThatReadEachOthersKeyOnlyOneWrites) {
+    const auto set_unless = [](const std::string& key, const std::string& other) {
+        return fmt::format(
+            "EVAL \"if redis.call('EXISTS', '{}') == 1 then return 0 end return redis.call('INCR', '{}')\" 2 "
+            "{} {}",
+            other, key, key, other);
+    };
+    const Connection first = connect(0), second = connect(4);
+    for (int64_t delay_us = 0; delay_us < 2000; delay_us += 250) {
+        ask(first, {"DEL " + x_, "DEL " + y_});
+        write(first, {set_unless(x_, y_)});
+        cluster_.run_for(delay_us);
+        write(second, {set_unless(y_, x_)});
+        EXPECT_THAT(read(first) + read(second), testing::AnyOf(":0\r\n:1\r\n", ":1\r\n:0\r\n")) << delay_us;
+    }
+}
+
+TEST_P(CrossShard, AnOldRecordBringsNoDeletedKeyBack) {
+    const Connection client = begin_move(3);
+    cluster_.crash(1);
+    expect_outcome(read(client));
+    ASSERT_EQ(ask(4, "DEL " + y_), ":1\r\n");
+    ASSERT_TRUE(cluster_.start(1));
+    settle();
+    EXPECT_EQ(lengths(), "00");
+}
+
+TEST_P(CrossShard, AnApplyPassesACommandThatWaitsForItsLock) {
+    const Connection client = begin_move(2);
+    const Connection reader = connect(0);
+    write(reader, {"LLEN " + y_});
+    EXPECT_EQ(read(client, 50 * kMs), bulk("job"));
+    EXPECT_EQ(read(reader, 50 * kMs), ":1\r\n");
+}
+
+TEST_P(CrossShard, ACommittedChangeIsAppliedAboveMaxmemory) {
+    const Connection client = begin_move(2);
+    cluster_.freeze(0);
+    write(connect(2), {"CONFIG SET maxmemory-policy noeviction maxmemory 1"});
+    cluster_.run_for(150 * kMs);
+    cluster_.thaw(0);
+    EXPECT_EQ(read(client), bulk("job"));
+    EXPECT_EQ(lengths(), "01");
+    EXPECT_THAT(ask(2, "RPUSH " + y_ + " more"), testing::StartsWith("-OOM"));
+}
+
 TEST_P(CrossShard, ABlockingPopMissesNoPush) {
     const Connection consumer = connect(0), producer = connect(2);
     for (int64_t delay_us = 0; delay_us < 3000; delay_us += 100) {
@@ -269,6 +324,18 @@ TEST_F(GrownRing, OnlyOneHalfHandsOutAJob) {
     cluster_.run_for(15 * kS);
     EXPECT_THAT(ask(2, "LPOP " + queue), testing::StartsWith("-NOREPLICAS"));
     EXPECT_EQ(ask(0, "LPOP " + queue), bulk("job"));
+}
+
+TEST_F(GrownRing, AStreamsReaderKeepsItsPlaceWhenTransactionsEnd) {
+    ASSERT_EQ(ask(0, "TORC.RING COORDINATORS AUTO"), "+OK\r\n");
+    ASSERT_TRUE(run_until(60 * kS, [&] { return !ring(0).has_spares() && !ring(0).move; }));
+    const Connection reader = connect(3);
+    write(reader, {"XREAD BLOCK 0 STREAMS a b $ $"});
+    ASSERT_EQ(ask(3, "TORC.DRAIN"), "+OK\r\n");
+    ASSERT_TRUE(run_until(60 * kS, [&] { return ring(3).members.size() == 3; }));
+    // The reader now waits for the switch to one coordinator.
+    ASSERT_EQ(ask(0, "XADD a 7-7 f v"), bulk("7-7"));
+    EXPECT_THAT(read(reader), testing::HasSubstr("7-7"));
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ TEST_F(LockTables, OnlyAnOlderAttemptOrOneWithoutLocksWaits) {
     EXPECT_EQ(table_.judge(lock(4, "a"), is_lapsed_), LockVerdict::wait);
     ShardStep younger = lock(6, "a");
     EXPECT_EQ(table_.judge(younger, is_lapsed_), LockVerdict::give_way);
-    younger.primary = younger.shard;
+    younger.is_first_lock = true;
     EXPECT_EQ(table_.judge(younger, is_lapsed_), LockVerdict::wait);
     EXPECT_EQ(table_.judge(younger, [](const AttemptId&) { return true; }), LockVerdict::free);
 }
@@ -50,6 +50,15 @@ TEST_F(LockTables, AFullTableTakesNoFurtherAttempt) {
     for (size_t i = 1; i <= LockTable::kMaxAttempts; ++i) table_.run(lock(i, std::to_string(i)), 0);
     EXPECT_EQ(table_.judge(lock(0, "free"), is_lapsed_), LockVerdict::wait);
     EXPECT_EQ(table_.judge(lock(1, "free"), is_lapsed_), LockVerdict::free);
+}
+
+TEST_F(LockTables, AFirstLockThatComesAfterRecoveryIsRefused) {
+    const ShardStep step = lock(1, "a");
+    EXPECT_EQ(table_.run({.kind = StepKind::resolve, .attempt = step.attempt}, 0).status, StepStatus::absent);
+    EXPECT_EQ(table_.run(step, 0).status, StepStatus::aborted);
+    EXPECT_FALSE(is_locked("a"));
+    table_.run({.kind = StepKind::forget, .attempt = step.attempt}, 0);
+    EXPECT_TRUE(fields_.empty());
 }
 
 TEST_F(LockTables, AnAbortedAttemptGetsNoFurtherLock) {

@@ -1,7 +1,10 @@
-// Plays random histories of linearizable transactions against shards that are plain state machines. Steps are
-// delayed, refused, lost and run late; executors die; and recovery starts at any moment, even for an attempt
-// that still runs. Transactions append their numbers to lists, so each history gives a graph of dependencies,
+// Plays random histories of transactions against shards that are plain state machines. Steps are delayed,
+// refused, lost and run late; executors die; and recovery starts at any moment, even for an attempt that
+// still runs. Transactions append their numbers to lists, so each history gives a graph of dependencies,
 // which must have no cycle.
+//
+// A leaderless shard may also lose its coordinator. That node's last write is merged when it returns, and
+// locks lapse. Isolation ends there, but each outcome that a client is told must still be true.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -20,13 +23,15 @@ namespace {
 constexpr ShardId kModelShards = 3;
 constexpr int kModelTransactions = 30;
 
+enum class ModelFaults : uint8_t { none, messages_and_executors, coordinators_too };
+
 /// Each shard has one key, whose value is the list of the transactions that have appended to it.
 class ModelShards final : public StepPort {
   public:
-    explicit ModelShards(uint64_t seed) : rng(seed) {}
+    ModelShards(uint64_t seed, ModelFaults faults) : rng(seed), faults(faults) {}
 
     void send(const ShardStep& step, OnReply on_reply) override {
-        if (has_faults && rng.one_in(12)) {
+        if (has_faults() && rng.one_in(12)) {
             const bool may_run = !rng.one_in(3);
             at(delay(),
                [on_reply, may_run] { on_reply({may_run ? StepStatus::in_doubt : StepStatus::failed}); });
@@ -51,26 +56,61 @@ class ModelShards final : public StepPort {
         return std::exchange(events_, {}).empty();
     }
 
+    bool has_faults() const { return faults != ModelFaults::none; }
+    bool has_failovers() const { return faults == ModelFaults::coordinators_too; }
+
     Rng rng;
-    bool has_faults = false;
+    const ModelFaults faults;
     std::array<std::string, kModelShards> tables, lists;
 
   private:
+    struct Write {
+        ShardId shard;
+        std::string table_before, table_after, appended;
+    };
+
+    static std::string bytes_of(HashValue& fields) {
+        return fields.empty() ? "" : std::string(fields.bytes());
+    }
+
+    /// The fields of a hash and the elements of a list merge one by one.
+    void merge(const Write& write) {
+        HashValue before(write.table_before), after(write.table_after), merged(tables[write.shard]);
+        before.walk([&](const HashField& field) {
+            if (!after.find(field.name)) merged.erase(field.name);
+        });
+        after.walk([&](const HashField& field) {
+            const auto earlier = before.find(field.name);
+            if (!earlier || earlier->value != field.value) merged.put(field.name, field.value);
+        });
+        tables[write.shard] = bytes_of(merged);
+        lists[write.shard] += write.appended;
+    }
+
     int64_t delay() { return 1 + static_cast<int64_t>(rng.below(rng.one_in(10) ? 60 : 4)); }
 
     void serve(const ShardStep& step, const OnReply& on_reply) {
-        HashValue fields(tables[step.shard]);
+        constexpr int64_t kLapseMs = 150;
+        const std::string before = tables[step.shard];
+        HashValue fields(before);
         LockTable table(fields);
-        std::string& list = lists[step.shard];
-        const LockVerdict verdict = table.judge(step, [](const AttemptId&) { return false; });
+        const LockVerdict verdict = table.judge(step, [&](const AttemptId& attempt) {
+            return has_failovers() && now_ms_ - table.lock_of(attempt)->locked_ms > kLapseMs;
+        });
         if (verdict == LockVerdict::wait) return at(8, [this, step, on_reply] { serve(step, on_reply); });
         StepReply reply =
             verdict == LockVerdict::free ? table.run(step, now_ms_) : StepReply{StepStatus::conflict};
-        if (reply.status == StepStatus::done && step.kind == StepKind::apply) list += step.payload;
+        const bool applies = reply.status == StepStatus::done && step.kind == StepKind::apply;
+        const Write write{step.shard, before, bytes_of(fields), applies ? step.payload : ""};
+        if (has_failovers() && table.has_changed() && now_ms_ < 8000 && rng.one_in(10)) {
+            at(static_cast<int64_t>(rng.below(200)), [this, write] { merge(write); });
+            return at(delay(), [on_reply] { on_reply({StepStatus::in_doubt}); });
+        }
+        merge(write);
+        const std::string& list = lists[step.shard];
         if (step.kind == StepKind::validate && step.keys[0].expected != KeyVersion{list.size()})
             reply.status = StepStatus::changed;
         reply.cells.push_back({{list.size()}});
-        tables[step.shard] = fields.empty() ? std::string() : std::string(fields.bytes());
         at(delay(), [on_reply, reply] { on_reply(reply); });
     }
 
@@ -97,21 +137,24 @@ class MortalPort final : public StepPort {
 
 class ProtocolModel {
   public:
-    ProtocolModel(uint64_t seed, bool has_faults)
-        : shards_(std::make_shared<ModelShards>(seed)), rng_(shards_->rng) {
-        shards_->has_faults = has_faults;
-    }
+    ProtocolModel(uint64_t seed, bool is_linearizable)
+        : is_linearizable_(is_linearizable),
+          shards_(std::make_shared<ModelShards>(seed, seed % 5 == 0 ? ModelFaults::none
+                                                      : is_linearizable || seed % 5 == 1
+                                                          ? ModelFaults::messages_and_executors
+                                                          : ModelFaults::coordinators_too)),
+          rng_(shards_->rng) {}
 
     /// Returns what has gone wrong, or "".
     std::string play() {
         for (int number = 0; number < kModelTransactions; ++number)
             shards_->at(static_cast<int64_t>(rng_.below(1500)), [this, number] { begin(number); });
-        for (int64_t ms = 0; ms < 10'000 && shards_->has_faults; ms += 40)
+        for (int64_t ms = 0; ms < 10'000 && shards_->has_faults(); ms += 40)
             shards_->at(ms, [this] { sweep(); });
         if (!shards_->run_until(12'000)) return "deadlock";
         if (shards_->tables != decltype(shards_->tables){}) return "a lock table is left";
         const std::string torn = check_atomicity();
-        return torn.empty() && has_cycle() ? "a cycle of dependencies" : torn;
+        return torn.empty() && !shards_->has_failovers() && has_cycle() ? "a cycle of dependencies" : torn;
     }
     int64_t commits() const {
         return std::ranges::count(all_, CommitOutcome::committed, &Transaction::outcome);
@@ -135,12 +178,15 @@ class ProtocolModel {
         const uint64_t first = rng_.below(kModelShards), stride = 1 + rng_.below(2);
         for (uint64_t i = 1 + rng_.below(kModelShards); i != 0; --i)
             one.unfetched.push_back(static_cast<ShardId>((first + i * stride) % kModelShards));
-        const bool dies = shards_->has_faults && rng_.one_in(6);
+        const bool dies = shards_->has_faults() && rng_.one_in(6);
         const auto attempt = std::make_shared<TransactionAttempt>(
             std::make_shared<MortalPort>(
                 *shards_, dies ? one.began_ms + static_cast<int64_t>(rng_.below(40)) : INT64_MAX),
-            TransactionAttempt::Terms{
-                {1, static_cast<uint64_t>(number)}, {one.began_ms, rng_.next()}, true, 50});
+            TransactionAttempt::Terms{.id = {1, static_cast<uint64_t>(number)},
+                                      .age = {one.began_ms, rng_.next()},
+                                      .is_linearizable = is_linearizable_,
+                                      .patience_ms = 50,
+                                      .expects_conflict = rng_.one_in(3)});
         one.attempt = attempt;
         fetch(number);
     }
@@ -189,10 +235,10 @@ class ProtocolModel {
         const auto shard = static_cast<ShardId>(rng_.below(kModelShards));
         HashValue fields(shards_->tables[shard]);
         for (const AttemptLock& lock : LockTable(fields).locks())
-            recover_attempt(shards_, {lock.attempt, true, lock.primary}, {shard}, [](bool) {});
+            recover_attempt(shards_, {lock.attempt, is_linearizable_, lock.primary}, {shard}, [](bool) {});
         for (const AttemptId& id : LockTable(fields).leftovers())
             if (all_[id.number].attempt.expired())
-                shards_->send({StepKind::forget, shard, true, id}, [](const StepReply&) {});
+                shards_->send({StepKind::forget, shard, is_linearizable_, id}, [](const StepReply&) {});
     }
 
     bool has_effect(int number) const {
@@ -204,6 +250,7 @@ class ProtocolModel {
     std::string check_atomicity() const {
         for (int number = 0; number < kModelTransactions; ++number) {
             const CommitOutcome outcome = all_[number].outcome;
+            if (outcome == CommitOutcome::in_doubt && shards_->has_failovers()) continue;
             const bool counts =
                 outcome == CommitOutcome::in_doubt ? has_effect(number) : outcome == CommitOutcome::committed;
             for (const ShardId shard : all_[number].written)
@@ -236,32 +283,46 @@ class ProtocolModel {
         return std::popcount(placed) != kModelTransactions;
     }
 
+    const bool is_linearizable_;
     const std::shared_ptr<ModelShards> shards_;
     Rng& rng_;
     std::array<Transaction, kModelTransactions> all_;
 };
 
-TEST(TransactionModel, RandomHistoriesAreStrictlySerializableAndLeaveNoLock) {
+void expect_sound_histories(bool is_linearizable) {
     int64_t commits = 0;
     for (uint64_t seed = 1; seed <= model_runs(5000); ++seed) {
-        ProtocolModel model(seed, seed % 5 != 0);
+        ProtocolModel model(seed, is_linearizable);
         ASSERT_EQ(model.play(), "") << "seed " << seed;
         commits += model.commits();
     }
-    EXPECT_GT(commits, static_cast<int64_t>(model_runs(5000)) * kModelTransactions / 2);
+    EXPECT_GT(commits,
+              static_cast<int64_t>(model_runs(5000)) * kModelTransactions / (is_linearizable ? 2 : 3));
+}
+
+void expect_caught(std::string_view name, bool is_linearizable) {
+    enabled_mutant = name;
+    uint64_t seed = 1;
+    while (seed < 5000 && ProtocolModel(seed, is_linearizable).play().empty()) ++seed;
+    enabled_mutant = {};
+    EXPECT_LT(seed, 5000U) << name;
+    EXPECT_EQ(ProtocolModel(seed, is_linearizable).play(), "") << name;
+}
+
+TEST(TransactionModel, LinearizableHistoriesAreStrictlySerializableAndLeaveNoLock) {
+    expect_sound_histories(true);
+}
+
+TEST(TransactionModel, LeaderlessHistoriesKeepWhatIsAcknowledgedAndLeaveNoLock) {
+    expect_sound_histories(false);
 }
 
 TEST(TransactionModel, EachLooserRuleIsCaught) {
     for (const std::string_view name :
          {"aborted-attempt-goes-on", "applied-without-lock", "record-dropped-early",
-          "validation-ignores-locks", "nobody-gives-way", "reads-unconfirmed", "primary-not-first"}) {
-        enabled_mutant = name;
-        uint64_t seed = 1;
-        while (seed < 5000 && ProtocolModel(seed, seed % 5 != 0).play().empty()) ++seed;
-        enabled_mutant = {};
-        EXPECT_LT(seed, 5000U) << name;
-        EXPECT_EQ(ProtocolModel(seed, seed % 5 != 0).play(), "") << name;
-    }
+          "validation-ignores-locks", "nobody-gives-way", "reads-unconfirmed", "late-lock-granted"})
+        expect_caught(name, true);
+    expect_caught("recovery-unreported", false);
 }
 
 }  // namespace

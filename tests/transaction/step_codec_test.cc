@@ -25,15 +25,15 @@ TEST(StepCodec, ReadsWhatItWritesAndNothingShorterOrLonger) {
                          9,
                          {-5, 6},
                          12,
+                         true,
+                         false,
                          true};
     const std::string_view names[] = {"a", "b"};
     expect_only_whole_bytes_decode(
         encode_step(step), [&](std::string_view bytes) { return decode_step(bytes, names); }, encode_step);
-    const StepReply reply{StepStatus::committed,
-                          "text",
-                          {{{4, 5, 6}, "cell", {{1, "page"}, {2, std::nullopt}}}},
-                          {{2, {{"k", ValueType::list}}}},
-                          9};
+    const StepReply reply{
+        StepStatus::committed,           "text", {{{4, 5, 6}, "cell", {{1, "page"}, {2, std::nullopt}}}},
+        {{2, {{"k", ValueType::list}}}}, 9,      true};
     expect_only_whole_bytes_decode(encode_step_reply(reply), decode_step_reply, encode_step_reply);
     expect_only_whole_bytes_decode(encode_commit_record({{5, {"a", "b"}, "changes"}}), decode_commit_record,
                                    encode_commit_record);

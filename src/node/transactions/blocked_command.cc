@@ -33,6 +33,17 @@ BlockedCommand::~BlockedCommand() {
     for_each_step(std::move(steps_), start, [] {});
 }
 
+void BlockedCommand::report(ClientCore& client) const {
+    PackedCommands resolved;
+    if ((spec_.flags & kWrite) == 0) {
+        resolved.add(words_);
+        // The client's own words may begin with TORC.WITH, or with another name of the command.
+        if (client.retry.size() >= words_.size())
+            std::copy_backward(words_.begin() + 1, words_.end(), client.retry.end());
+    }
+    parts_.peers.runner.report_blocked(client, resolved.bytes());
+}
+
 void BlockedCommand::hide_other_types(Workspace& workspace, DbId db) const {
     if (reads_in_group(spec_)) return;
     const RingState& ring = workspace.terms().ring.state();

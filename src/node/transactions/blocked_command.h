@@ -23,6 +23,8 @@ class BlockedCommand {
     /// For its further runs: XREAD's `$` is an id by now.
     Args args() const { return args_; }
 
+    /// Marks the client as blocked. If the ring changes and the command is routed again, it has args() then.
+    void report(ClientCore& client) const;
     /// Makes the awaited keys that have got another type look absent, so that the command goes on waiting.
     void hide_other_types(Workspace& workspace, DbId db) const;
 
@@ -33,6 +35,8 @@ class BlockedCommand {
     bool is_enqueued() const;
     /// The wall-clock time at which the command must run again even without a call; 0: never.
     void run_again_at(int64_t at_ms) { again_ms_ = at_ms; }
+    /// By the wall clock; 0: none.
+    int64_t deadline_ms() const { return deadline_ms_; }
     bool has_timed_out() const { return deadline_ms_ != 0 && parts_.worker.now_ms >= deadline_ms_; }
 
   private:

@@ -112,6 +112,7 @@ void CrossShardTransaction::start(Args args) {
     if (!parts_.are_available()) {  // the router decides again
         if (const Unblock how = client_.state->block_status.end(); how != Unblock::none)
             return finish_with(client_.unblocked_reply(how));
+        if (blocked_) client_.waits_until = blocked_->deadline_ms();
         client_.cluster.command.transaction = nullptr;
         return client_.handle->wake();
     }
@@ -168,7 +169,9 @@ void CrossShardTransaction::fetch() {
         const auto key = try_.fetched.first_wanted_key();
         try_.is_linearizable =
             key ? is_linearizable_cell(*try_.ring, *key) : has_only_linearizable_cells(*try_.ring);
-        try_.attempt = parts_.begin_attempt(port_, age_, *try_.is_linearizable);
+        try_.attempt = parts_.begin_attempt(port_, {.age = age_,
+                                                    .is_linearizable = *try_.is_linearizable,
+                                                    .expects_conflict = contested_.has_value()});
     }
     std::vector<ShardStep> steps =
         try_.fetched.take_steps(lock_free_tries_ != 0 ? StepKind::read : StepKind::lock);
@@ -177,6 +180,10 @@ void CrossShardTransaction::fetch() {
     if (const std::optional<ShardStep> first = std::exchange(contested_, std::nullopt))
         std::ranges::stable_partition(steps,
                                       [&](const ShardStep& step) { return step.shard == first->shard; });
+    else if (parts_.cautious_attempts == 0)  // the primary shard gets most steps, which needn't travel then
+        std::ranges::stable_partition(steps, [this](const ShardStep& step) {
+            return remote_coordinator_of(parts_.peers.plans.plan(step.shard)) == 0;
+        });
     send_round(std::move(steps), Phase::runnable);
 }
 
@@ -299,7 +306,10 @@ void CrossShardTransaction::on_failure(TransactionAttempt::Failure failure) {
         return finish_with(client_.unblocked_reply(Unblock::timeout));  // a watched key has changed
     if (status != StepStatus::changed && status != StepStatus::conflict)
         return retry_after_error(failure.reply.text);
-    if (failure.step.kind == StepKind::lock) contested_ = std::move(failure.step);
+    if (failure.step.kind == StepKind::lock) {
+        contested_ = std::move(failure.step);
+        parts_.note_conflict();
+    }
     retry_after_conflict();
 }
 
@@ -353,7 +363,7 @@ bool CrossShardTransaction::yields_to_waiters() const {
 /// that the run saw. XREADGROUP has changed them itself, and instead runs again once it is in the queues.
 void CrossShardTransaction::enqueue(bool has_changed_keys) {
     const auto sleep = [this] {
-        parts_.peers.runner.report_blocked(client_, {});
+        blocked_->report(client_);
         enter(Phase::blocked);
     };
     if (has_changed_keys && (blocked_->is_enqueued() || blocked_->has_timed_out())) return sleep();

@@ -24,18 +24,26 @@ struct ExecutorParts {
     std::map<uint64_t, CrossShardTransaction*> transactions = {};  // by their clients' ids
     /// Each attempt keeps a copy until it has ended, even if its client has left.
     std::shared_ptr<void> attempt_mark = std::make_shared<bool>();
+    /// The next so many attempts take their first lock alone, because recent ones have met conflicts.
+    unsigned cautious_attempts = 0;
 
+    /// An attempt that gives way wastes its locks. This keeps such attempts rare on contested keys.
+    void note_conflict() {
+        constexpr unsigned kPerConflict = 32;
+        cautious_attempts = std::min<unsigned>(cautious_attempts + kPerConflict, kMaxAttempts);
+    }
     size_t attempts() const { return static_cast<size_t>(attempt_mark.use_count()) - 1; }
 
     /// The attempt counts as running on this node from now on.
-    std::shared_ptr<TransactionAttempt> begin_attempt(SharedStepPort port, TransactionAge age,
-                                                      bool is_linearizable, bool moves_keys = false) const {
+    /// This sets the id, the patience and the registration of `terms`.
+    std::shared_ptr<TransactionAttempt> begin_attempt(SharedStepPort port, TransactionAttempt::Terms terms) {
         RunningAttempts& running = peers.cluster.transactions->running;
-        const AttemptId id{peers.cluster.self, running.next_number()};
-        return std::make_shared<TransactionAttempt>(
-            std::move(port),
-            TransactionAttempt::Terms{id, age, is_linearizable, patience_ms(is_linearizable),
-                                      running.add(id.number, [mark = attempt_mark] {}), moves_keys});
+        terms.id = {peers.cluster.self, running.next_number()};
+        terms.patience_ms = patience_ms(terms.is_linearizable);
+        terms.registration = running.add(terms.id.number, [mark = attempt_mark] {});
+        terms.expects_conflict |= cautious_attempts != 0;
+        if (cautious_attempts != 0) --cautious_attempts;
+        return std::make_shared<TransactionAttempt>(std::move(port), std::move(terms));
     }
     /// The time for which failed steps are tried again.
     int64_t patience_ms(bool is_linearizable) const {

@@ -14,8 +14,8 @@ KeyMove::KeyMove(ExecutorParts& parts, const std::vector<std::string>& names, On
       done_(std::move(done)) {
     // As the oldest transaction it never gives way, so the busiest keys move too.
     const TransactionAge oldest{0, parts.worker.rng.next()};
-    attempt_ =
-        parts.begin_attempt(parts.sender.port(Consistency::local_quorum), oldest, is_linearizable_, true);
+    attempt_ = parts.begin_attempt(parts.sender.port(Consistency::local_quorum),
+                                   {.age = oldest, .is_linearizable = is_linearizable_, .moves_keys = true});
     for (const std::string& name : names) {
         const auto [db, key] = split_cell_name(name);
         const auto& [from, to] =

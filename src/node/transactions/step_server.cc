@@ -104,7 +104,7 @@ bool StepServer::has_reserved_key(const ShardStep& step) const {
 
 StepReply StepServer::fetch(const Call& call, const ShardStep& step) {
     // The next attempt locks this shard first, and waits there.
-    if (step.yields_to_waiters && !step.is_first_lock() && has_reserved_key(step))
+    if (step.yields_to_waiters && !step.is_first_lock && has_reserved_key(step))
         return {StepStatus::conflict};
     for (const StepKey& key : step.keys)
         if (key.expected && !reader_.is_unchanged(key.name, *key.expected)) return {StepStatus::changed};
@@ -162,9 +162,10 @@ StepReply StepServer::apply(Call& call, const ShardStep& step) {
     const std::optional<DecodedChanges> changes = decode_changes(step.payload, step.keys.size());
     if (!changes) return {StepStatus::failed, "ERR malformed changes of a transaction"};
     int64_t locked_ms = 0;
-    if (StepReply unlocked = change_table(call, step, &locked_ms); unlocked.status != StepStatus::done)
+    StepReply reply = change_table(call, step, &locked_ms);
+    if (reply.status != StepStatus::done)
         return step.moves_keys && !have_arrived(step, *changes) ? StepReply{StepStatus::partly_applied}
-                                                                : unlocked;
+                                                                : reply;
 
     const bool may_have_lapsed = !step.is_linearizable && call.now_ms - locked_ms >= LapsedLocks::kLapseMs;
     const TemporaryValue time(worker_.run.now_ms, changes->time_ms);
@@ -182,7 +183,8 @@ StepReply StepServer::apply(Call& call, const ShardStep& step) {
             return change.what == added || change.what == changed || change.what == removed;
         });
     if (!changes->wakes) worker_.run.ready.clear();
-    return {is_exact ? StepStatus::done : StepStatus::partly_applied};
+    if (!is_exact) reply.status = StepStatus::partly_applied;
+    return reply;
 }
 
 /// A move's lock may be missing because it was applied already, or because a power loss has taken it. No

@@ -16,7 +16,7 @@ namespace {
 bool is_first_lock_of_pop(const CommandSpec& spec, Args args) {
     if ((spec.flags & kTransactionStep) == 0 || !may_meet_locks(args[kStepBytesAt])) return false;
     const std::optional<ShardStep> step = decode_step(args[kStepBytesAt], args.subspan(kStepKeysAt));
-    return step && step->yields_to_waiters && step->is_first_lock();
+    return step && step->yields_to_waiters && step->is_first_lock;
 }
 
 bool finds_its_own_keys(const CommandSpec& spec) {
