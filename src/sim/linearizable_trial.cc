@@ -53,6 +53,7 @@ struct Setup {
         datacenters = 1;
         is_sharded = regroups = false;
         colocates = options.seed % 2 == 1;
+        switches_level = options.seed / 10 % 8 != 0;  // growing takes as much CPU as all the faults
     }
 
     SimCluster::Options cluster_options(const TrialOptions& options, CheckedLevel level) const {
@@ -72,7 +73,7 @@ struct Setup {
             result.directives.insert(result.directives.end(), {"--linearizable-read-leases", "yes"});
         if (level == CheckedLevel::strict)
             result.directives.insert(result.directives.end(), {"--key-policy", kPrefix, "strict=yes"});
-        else
+        else if (!switches_level)
             result.founder_directives = {"--cluster-linearizable", "yes"};
         return result;
     }
@@ -97,6 +98,8 @@ struct Setup {
     bool has_little_memory = false, has_finale = false;
     bool regroups = false;   // an operator asks for one coordinator during the run
     bool colocates = false;  // an operator keeps adding and removing rules for the keys in use
+    /// The ring is sharded before its keys become linearizable. Otherwise it grows under load.
+    bool switches_level = false;
 };
 
 class LinearizableTrial {
@@ -209,7 +212,15 @@ class LinearizableTrial {
         }
         if (!wait_for("the cluster has not formed", [this] { return unrest(); })) return false;
         cluster_.say("the cluster is up");
-        return true;
+        return !setup_.switches_level || switch_level();
+    }
+
+    bool switch_level() {
+        std::string reply;
+        SimConnection admin(cluster_, 0, 1, [&](const std::string& bytes) { reply += bytes; });
+        admin.send("TORC.RING LINEARIZABLE ADD \"\"\r\n");
+        return wait_for("the keys are not linearizable",
+                        [&] { return reply == "+OK\r\n" ? unrest() : "the reply is " + reply; });
     }
 
     /// Memory is short for two ticks in ten. There is so little data that a lasting limit would refuse most
@@ -257,7 +268,7 @@ class LinearizableTrial {
     void work() {
         clients_.start(kClients);
         for (int i = 0; i < 3; ++i) tick();
-        if (setup_.has_transactions) shard_ring();
+        if (setup_.has_transactions && !setup_.switches_level) shard_ring();
         const bool has_nemesis = has_faults(FaultMix::overlapping);
         for (int64_t us = 0; us < options_.seconds * kSecond; us += kFaultTickUs) {
             if (setup_.colocates && (us == 0 || rng_.one_in(8))) change_colocation();
