@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "script/saved_variables.h"
 
 namespace torc {
@@ -26,23 +28,26 @@ Result<std::vector<RegisteredFunction>> FunctionEngine::load(std::string_view co
 void FunctionEngine::forget(const std::vector<RegisteredFunction>& functions) {
     forget_saved_variables();
     for (const RegisteredFunction& function : functions) {
-        costly_to_save_.erase(function.callback);
+        saved_in_vain_.erase(function.callback);
         luaL_unref(machine_.lua(), LUA_REGISTRYINDEX, function.callback);
     }
 }
 
-void FunctionEngine::save_variables_of(const RegisteredFunction& function, bool must_be_cheap) {
-    if (must_be_cheap && costly_to_save_.contains(function.callback)) return forget_saved_variables();
+void FunctionEngine::save_variables_of(const RegisteredFunction& function, bool at_any_cost) {
+    saved_callbacks_.push_back(function.callback);
+    size_t& in_vain = saved_in_vain_[function.callback];
+    if (in_vain >= kMaxValuesSavedInVain && !at_any_cost) return;
     lua_rawgeti(machine_.lua(), LUA_REGISTRYINDEX, function.callback);
-    if (!save_variables(machine_.lua(), must_be_cheap ? kMaxCheaplySavedValues + 1 : SIZE_MAX))
-        costly_to_save_.insert(function.callback);
+    if (const size_t values = save_variables(machine_.lua()); values > kCheapValues) in_vain += values;
 }
 
 void FunctionEngine::restore_saved_variables() {
+    for (const int callback : std::exchange(saved_callbacks_, {})) saved_in_vain_.erase(callback);
     restore_variables(machine_.lua());
 }
 
 void FunctionEngine::forget_saved_variables() {
+    saved_callbacks_.clear();
     drop_saved_variables(machine_.lua());
 }
 

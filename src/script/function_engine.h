@@ -5,8 +5,8 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -32,12 +32,13 @@ class FunctionEngine {
              std::span<const std::string_view> arguments, ScriptHost& host, ReplyWriter& reply);
 
     // ---- taking runs back (saved_variables.h)
-    /// Each call of a function may have to save its variables, so only a few are worth it.
-    static constexpr size_t kMaxCheaplySavedValues = 1000;
+    /// A function that reaches more values than the first number is no longer saved once the second number of
+    /// them has been saved in vain. It is saved again after its next restore.
+    static constexpr size_t kCheapValues = 1000, kMaxValuesSavedInVain = 1'000'000;
 
-    /// Adds the variables that the function can reach to the saved ones. With `must_be_cheap`, nothing stays
-    /// saved if they are more than that many, or have ever been.
-    void save_variables_of(const RegisteredFunction& function, bool must_be_cheap);
+    /// Adds the variables that the function can reach to the saved ones. `at_any_cost` overrides those
+    /// limits.
+    void save_variables_of(const RegisteredFunction& function, bool at_any_cost);
     void restore_saved_variables();
     void forget_saved_variables();
 
@@ -45,7 +46,8 @@ class FunctionEngine {
 
   private:
     LuaMachine machine_;
-    std::set<int> costly_to_save_;  // callbacks
+    std::vector<int> saved_callbacks_;
+    std::map<int, size_t> saved_in_vain_;  // values, by callback
 };
 
 }  // namespace torc

@@ -23,16 +23,15 @@ bool holds_variables(lua_State* lua, int index) {
 /// Copies objects without recursion. The members are places on the stack.
 class VariableCopier {
   public:
-    VariableCopier(lua_State* lua, int saved, size_t max_values)
-        : lua_(lua), saved_(saved), left_(max_values) {
+    VariableCopier(lua_State* lua, int saved) : lua_(lua), saved_(saved) {
         lua_newtable(lua);
         pending_ = lua_gettop(lua);
     }
 
-    /// Returns false if there are too many values.
-    bool copy_from(int root) {
+    /// Returns the number of values.
+    size_t copy_from(int root) {
         note(root);
-        for (int next = 1; next <= pending_count_ && left_ != 0; ++next) {
+        for (int next = 1; next <= pending_count_; ++next) {
             lua_rawgeti(lua_, pending_, next);
             const int object = lua_gettop(lua_);
             lua_pushvalue(lua_, object);
@@ -40,13 +39,12 @@ class VariableCopier {
             lua_istable(lua_, object) ? copy_table(object, object + 1) : copy_upvalues(object, object + 1);
             lua_settop(lua_, object - 1);
         }
-        return left_ != 0;
+        return values_;
     }
 
   private:
     /// Gives an object that is met for the first time an empty copy, which copy_from() fills later.
     void note(int value) {
-        if (left_ != 0) --left_;
         if (!holds_variables(lua_, value)) return;
         lua_pushvalue(lua_, value);
         lua_rawget(lua_, saved_);
@@ -61,7 +59,7 @@ class VariableCopier {
     }
 
     void copy_upvalues(int function, int copy) {
-        for (int i = 1; lua_getupvalue(lua_, function, i) != nullptr; ++i) {
+        for (int i = 1; lua_getupvalue(lua_, function, i) != nullptr; ++i, ++values_) {
             note(lua_gettop(lua_));
             lua_rawseti(lua_, copy, i);
         }
@@ -72,7 +70,7 @@ class VariableCopier {
         if (lua_getmetatable(lua_, table) == 0) lua_pushnil(lua_);
         note(lua_gettop(lua_));
         lua_rawset(lua_, copy);
-        for (lua_pushnil(lua_); left_ != 0 && lua_next(lua_, table) != 0;) {
+        for (lua_pushnil(lua_); lua_next(lua_, table) != 0; ++values_) {
             note(lua_gettop(lua_) - 1);
             note(lua_gettop(lua_));
             lua_pushvalue(lua_, -2);
@@ -84,7 +82,7 @@ class VariableCopier {
     lua_State* const lua_;
     const int saved_;
     int pending_ = 0, pending_count_ = 0;
-    size_t left_;
+    size_t values_ = 0;
 };
 
 void restore_upvalues(lua_State* lua, int function, int copy) {
@@ -116,9 +114,9 @@ void restore_table(lua_State* lua, int table, int copy) {
 
 }  // namespace
 
-bool save_variables(lua_State* lua, size_t max_values) {
+size_t save_variables(lua_State* lua) {
     const int function = lua_gettop(lua);
-    bool is_whole = true;
+    size_t values = 0;
     if (holds_variables(lua, function)) {
         saved_objects.push(lua);
         if (lua_isnil(lua, -1)) {
@@ -126,11 +124,10 @@ bool save_variables(lua_State* lua, size_t max_values) {
             lua_pushvalue(lua, -1);
             saved_objects.set(lua);
         }
-        is_whole = VariableCopier(lua, lua_gettop(lua), max_values).copy_from(function);
+        values = VariableCopier(lua, lua_gettop(lua)).copy_from(function);
     }
     lua_settop(lua, function - 1);
-    if (!is_whole) drop_saved_variables(lua);
-    return is_whole;
+    return values;
 }
 
 void restore_variables(lua_State* lua) {

@@ -11,9 +11,8 @@
 namespace torc {
 
 /// Adds all that the function on top of the stack can reach, and pops it. A variable that is in the copy
-/// keeps its earlier value there. Returns false, and drops the whole copy, if that takes more than
-/// `max_values`.
-bool save_variables(lua_State* lua, size_t max_values);
+/// keeps its earlier value there. Returns the number of values that it has added.
+size_t save_variables(lua_State* lua);
 /// Gives all variables in the copy their saved values, and drops it.
 void restore_variables(lua_State* lua);
 void drop_saved_variables(lua_State* lua);

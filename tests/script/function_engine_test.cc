@@ -72,7 +72,7 @@ TEST_F(FunctionEngineTest, RestoringTakesBackUpvaluesAndTheTablesThatTheyReach) 
     for (int round = 0; round < 2; ++round) {
         const std::string before = run(show);
         for (int calls = 0; calls < 2; ++calls) {
-            engine.save_variables_of(change, true);
+            engine.save_variables_of(change, false);
             run(change);
         }
         EXPECT_NE(run(show), before);
@@ -82,18 +82,26 @@ TEST_F(FunctionEngineTest, RestoringTakesBackUpvaluesAndTheTablesThatTheyReach) 
     }
 }
 
-TEST_F(FunctionEngineTest, ManyVariablesAreSavedOnlyAtAnyCost) {
+TEST_F(FunctionEngineTest, ManyVariablesAreSavedOnlyWhileThatIsOfUse) {
+    constexpr size_t kValues = 50'000;
     const auto functions = engine.load(
-        "\nlocal list = {} for i = 1, 5000 do list[i] = i end "
-        "redis.register_function('grow', function() list[#list + 1] = 0 return #list end)",
+        "\nlocal list = {} for i = 1, 50000 do list[i] = 0 end "
+        "redis.register_function('count', function() list[1] = list[1] + 1 return list[1] end)",
         host);
     ASSERT_TRUE(functions) << functions.error().message;
-    for (const bool must_be_cheap : {true, false}) {
-        engine.save_variables_of(functions->front(), must_be_cheap);
-        run(functions->front());
+    const RegisteredFunction& count = functions->front();
+    const auto run_and_take_back = [&] {
+        engine.save_variables_of(count, false);
+        const std::string reply = run(count);
         engine.restore_saved_variables();
+        return reply;
+    };
+    EXPECT_EQ(run_and_take_back(), ":1\r\n");
+    for (size_t saved = 0; saved < FunctionEngine::kMaxValuesSavedInVain; saved += kValues) {
+        engine.save_variables_of(count, false);
+        engine.forget_saved_variables();
     }
-    EXPECT_EQ(run(functions->front()), ":5002\r\n");
+    for (const char* const reply : {":1\r\n", ":2\r\n", ":2\r\n"}) EXPECT_EQ(run_and_take_back(), reply);
 }
 
 TEST_F(FunctionEngineTest, WhatFailsLeavesNothing) {

@@ -115,7 +115,7 @@ void FunctionRunner::call(Call& call, const Request& request) {
     ClientCore& client = node_.clients.core_of(call.client);
     if (WorkerCore& worker = client.worker; may_run_again(worker)) {
         if (!std::exchange(worker.has_called_function, true)) engine().forget_saved_variables();
-        engine().save_variables_of(function, worker.workspace_run == nullptr);
+        engine().save_variables_of(function, worker.workspace_run != nullptr);
     }
     ScriptRun::run(client, call, terms, [&](ScriptHost& host, ReplyWriter& reply) {
         engine().run(function, request.keys, request.arguments, host, reply);
