@@ -12,3 +12,7 @@ endif()
 # Prints how even the ring is and how much joins and leaves move.
 add_executable(ring-balance EXCLUDE_FROM_ALL ring_balance.cc)
 target_link_libraries(ring-balance PRIVATE torc_cluster)
+
+# The load of bench/instructions.
+add_executable(simulated-load EXCLUDE_FROM_ALL simulated_load.cc)
+target_link_libraries(simulated-load PRIVATE torc_sim_cluster ${TORC_ALLOCATOR_LIBRARY})

@@ -100,11 +100,12 @@ size_t append_key_and_cell(std::string& changes, std::string_view key, std::stri
 }  // namespace
 
 void append_frame_head(std::string& frame, const BusFrameHead& head) {
-    append_le<uint64_t>(frame, head.cluster_id);
-    append_le<uint64_t>(frame, head.lsns ? head.epoch | kHasLsnsBit : head.epoch);
+    ByteWriter to(frame, BusFrameHead::kSize + FrameLsns::kSize);
+    to.fixed<uint64_t>(head.cluster_id);
+    to.fixed<uint64_t>(head.lsns ? head.epoch | kHasLsnsBit : head.epoch);
     if (!head.lsns) return;
-    append_le<uint64_t>(frame, head.lsns->logged);
-    append_le<uint64_t>(frame, head.lsns->followed);
+    to.fixed<uint64_t>(head.lsns->logged);
+    to.fixed<uint64_t>(head.lsns->followed);
 }
 
 void replace_frame_lsns(std::string& frame, const FrameLsns& lsns) {

@@ -16,7 +16,8 @@ FrameLsns LsnSync::current() const {
 
 bool LsnSync::follow(const FrameLsns& lsns) {
     if (node_.loading.load(std::memory_order_acquire)) return true;
-    if (follow_if_plausible(std::max(lsns.logged, lsns.followed))) return true;
+    const Lsn highest = std::max(lsns.logged, lsns.followed);
+    if (highest <= node_.store->log().followed_lsn() || follow_if_plausible(highest)) return true;
     // A node whose own log is misdated still passes on the order of the other logs.
     follow_if_plausible(lsns.followed);
     return false;

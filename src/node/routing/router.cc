@@ -62,8 +62,10 @@ Routed Router::route(const RouteInput& in) {
     if (__builtin_expect(
             (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kCountsKeys | kRunsQueue)) != 0, 0))
         if (const Routed admitted = admit_walks(peers_, in); admitted != Routed::here) return admitted;
-    if (__builtin_expect(!in.command.one_key || spec.spread == Spread::watch ||
-                             cross_shard_->wants_single_keys ||
+    // MGET and the like are split on leaderless keys.
+    const bool may_cross_shards =
+        in.command.one_key ? spec.spread == Spread::watch : spec.spread != Spread::by_keys || has_levels;
+    if (__builtin_expect(may_cross_shards || cross_shard_->wants_single_keys ||
                              peers_.plans.ring().state().colocation.is_changing(),
                          0))
         if (const auto routed = cross_shard_->route(in)) return *routed;
