@@ -44,7 +44,8 @@ set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAl
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
     SentinelOnARing.* */CrossShard.ALevel* */CrossShard.AFrozen* */CrossShard.*ACoordinatorDies* GrownRing.*
-    */KeyMoves.Blocked* */KeyMoves.Caching*
+    */KeyMoves.Blocked* */KeyMoves.Caching* */KeyMoves.Readers* */KeyMoves.AWrite* KeysOfTwoDatacenters.*
+    */CrossShard.TheNext* */CrossShard.OfTwo* */CrossShard.AnOld* */CrossShard.ACommitted*
     */KeyMoves.AList* */KeyMoves.Walks* */KeyMoves.TheRing* */KeyMoves.KeysReturn* */KeyMoves.Values*
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*

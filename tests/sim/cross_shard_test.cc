@@ -338,5 +338,14 @@ TEST_F(GrownRing, AStreamsReaderKeepsItsPlaceWhenTransactionsEnd) {
     EXPECT_THAT(read(reader), testing::HasSubstr("7-7"));
 }
 
+TEST_F(GrownRing, AScriptWithoutKeysWaitsForOneLeaderWhenTheRingHasShrunk) {
+    ASSERT_EQ(ask(0, "TORC.RING LINEARIZABLE ADD \"\""), "+OK\r\n");
+    ASSERT_EQ(ask(0, "TORC.RING COORDINATORS AUTO"), "+OK\r\n");
+    ASSERT_TRUE(run_until(60 * kS, [&] { return !ring(0).has_spares() && !ring(0).move; }));
+    ASSERT_EQ(ask(3, "TORC.DRAIN"), "+OK\r\n");
+    ASSERT_TRUE(run_until(60 * kS, [&] { return ring(1).members.size() == 3; }));
+    EXPECT_EQ(ask(1, "EVAL \"redis.call('INCR', 'a') return redis.call('INCR', 'b')\" 0"), ":1\r\n");
+}
+
 }  // namespace
 }  // namespace torc

@@ -26,7 +26,8 @@ constexpr std::string_view kTooManyConflicts =
 constexpr std::string_view kWorkspaceIsFull =
     "ERR a command on several slots can't read or write more than 1 GB; the command was not applied";
 constexpr std::string_view kTooManyRounds =
-    "ERR a script on several slots can't follow more than 5000 keys one by one; the command was not applied";
+    "ERR a script on several slots can't follow keys one by one for more than 5000 keys or 8 s; the command "
+    "was not applied";
 
 /// A script could loop for ever on keys that never had these values together.
 bool needs_locks(const CommandSpec& spec) {
@@ -227,13 +228,18 @@ bool CrossShardTransaction::run(Args args) {
     CommitRecord record = changes_of(workspace, result_->block.kind == Block::Kind::none);
     if (may_wait_for_elements(spec_)) used_keys_ = workspace.key_names();
 
-    if (!workspace.is_complete())
-        ++try_.runs < kMaxRuns ? fetch() : refuse(kTooManyRounds);
+    if (!workspace.is_complete() && !once.is_killed)
+        may_run_again() ? fetch() : refuse(kTooManyRounds);
     else if (workspace.is_too_large() || !workspace.refusal.empty())
         refuse(workspace.is_too_large() ? kWorkspaceIsFull : workspace.refusal);
     else
         conclude(args, std::move(record));
     return true;
+}
+
+bool CrossShardTransaction::may_run_again() {
+    const bool is_slow = parts_.worker.now_ms - try_.time_ms > kSlowAttemptMs;
+    return ++try_.runs < (is_slow ? kMaxSlowRuns : kMaxRuns);
 }
 
 void CrossShardTransaction::conclude(Args args, CommitRecord record) {

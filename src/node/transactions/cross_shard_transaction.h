@@ -22,9 +22,12 @@ namespace torc {
 class CrossShardTransaction final : public CrossShardCommand,
                                     public std::enable_shared_from_this<CrossShardTransaction> {
   public:
-    /// It gives up after conflicts for this long, or after this many rounds of fetching in one attempt.
+    /// It gives up after conflicts for this long.
     static constexpr int64_t kMaxConflictMs = 30'000;
-    static constexpr unsigned kMaxRuns = 5000;
+    /// Each round of fetching repeats the whole command. So an attempt gives up after the first number of
+    /// rounds, or after the second once it has held its locks for that long.
+    static constexpr unsigned kMaxRuns = 5000, kMaxSlowRuns = 100;
+    static constexpr int64_t kSlowAttemptMs = 8000;
 
     CrossShardTransaction(ExecutorParts& parts, const RouteInput& in, Consistency level);
     /// Aborts the attempt, unless it is committing.
@@ -60,6 +63,7 @@ class CrossShardTransaction final : public CrossShardCommand,
     void fetch();
     void send_round(std::vector<ShardStep> steps, Phase next);
     bool run(Args args);
+    bool may_run_again();
     void conclude(Args args, CommitRecord record);
     std::string refusal_of(Args args, const CommitRecord& record) const;
     void commit(CommitRecord record);

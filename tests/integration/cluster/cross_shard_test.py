@@ -297,6 +297,14 @@ class Leaderless(FiveNodes):
             self.client.call("FCALL", "next", 1, "first")
         self.assertLessEqual(set(self.client.call("KEYS", "call:*")), {b"call:%d" % calls for calls in range(1, 7)})
 
+    def test_a_script_that_has_written_can_be_killed_without_a_trace(self):
+        self.configure("busy-reply-threshold", 10)
+        self.client.send([("EVAL", "redis.call('INCR', 'first') redis.call('INCR', 'second') while true do end", 0)])
+        with self.cluster.nodes[0].client() as other:
+            wait_for("the script is killed", lambda: other.ask("SCRIPT", "KILL") == b"OK")
+        self.assertIn("killed", str(self.client.read()))
+        self.assertEqual(self.client.call("EXISTS", "first", "second"), 0)
+
     def test_a_pipeline_keeps_its_order_around_a_script_with_undeclared_keys(self):
         script = "redis.call('INCR', 'other') return redis.call('INCR', KEYS[1])"
         for client in self.clients:

@@ -16,7 +16,7 @@ import time
 
 from harness.client import ErrorReply, Gone
 from harness.cluster import Cluster
-from harness.colocation import changing_rules
+from harness.colocation import changing_rules, colocate
 from harness.network import Network
 from harness.node import Workplace, die_with_parent
 from harness.wait import wait_for
@@ -155,6 +155,9 @@ def soak(options, cluster, network, stack):
         cluster.wait_settled()
         first_nodes[0].call("TORC.RING", "COORDINATORS", "AUTO")
         wait_for("the spare has its share", lambda: not first_nodes[0].ring()["spares"], 180)
+        if not options.colocate:  # a learned rule would spare the keys their transactions
+            cluster.wait_settled()
+            colocate(first_nodes, "AUTO", "OFF")
     cluster.wait_settled()
     cold = ColdWriter(cluster.nodes, random.Random(options.seed))
     cold.start()

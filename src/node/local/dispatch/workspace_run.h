@@ -44,6 +44,7 @@ struct WorkspaceRun {
     Workspace& workspace;
     RepeatedReplies& repeated;
     WorkspaceResult& result;
+    bool is_killed = false;  // the workspace's refusal holds even if the run is incomplete
 };
 
 /// Returns false, with the client parked, if another script has to end first.

@@ -8,6 +8,7 @@
 #include "base/io/log.h"
 #include "base/random/thread_rng.h"
 #include "base/script_flags.h"
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "commands/absent_commands.h"
 #include "commands/call.h"
@@ -75,6 +76,11 @@ void ScriptRun::run(ClientCore& client, Call& call, const Terms& terms,
     const ReplyBound bound(reply, call.reply.room());
     if (!self.is_optimistic()) node.running_script.begin(self);
     body(self, reply);
+    if (WorkspaceRun* const run = client.worker.workspace_run; run != nullptr && self.is_killed()) {
+        run->is_killed = true;
+        run->workspace.refusal =
+            self.duration_ms() < DeadlineExtensions::kLongestMs ? kKilled : kTooLongForCluster;
+    }
     if (!self.is_optimistic()) {
         // Messages for the client, or a request to close it, may have arrived meanwhile.
         if (node.running_script.takes_long()) client.handle->wake();
@@ -158,14 +164,19 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     if (std::ranges::any_of(
             positions, [&](std::string_view key) { return ring.state().colocation.is_moving(key); }, key_at))
         return refuse_other_slots("ERR A key that the script doesn't declare is moving to another slot");
-    if (ring.has_levels() && !(declared.empty() && client_.worker.coordinator->has_transactions()))
+    // A script without keys gets its level when it runs again: as a transaction, or after the switch.
+    const ClusterHooks& cluster = *client_.worker.coordinator;
+    const bool gets_level_later =
+        declared.empty() &&
+        (cluster.has_transactions() || (cluster.may_switch() && has_only_linearizable_cells(ring)));
+    if (ring.has_levels() && !gets_level_later)
         if (const std::string_view why = refusal_for_level(spec, words); !why.empty())
             return why == kKeyOfOtherGroup ? refuse_other_slots(why) : std::string(why);
     const auto is_with_declared = [&](const KeyPosition& position) {
         return !declared.empty() && ring.slot_of(key_at(position)) == declared.front().slot;
     };
     if (ring.decides_as_one()) return {};
-    if (patterns_leave_slot(spec, words) && client_.worker.coordinator->reaches_other_slots())
+    if (patterns_leave_slot(spec, words) && cluster.reaches_other_slots())
         return refuse_other_slots("ERR A BY or GET pattern of SORT names keys of other slots");
     if (std::ranges::all_of(positions, is_with_declared)) return {};
     return refuse_other_slots(
@@ -220,7 +231,8 @@ void ScriptRun::run_command(std::span<const std::string_view> words, int protoco
     if (spec == nullptr) return writer.error(unknown_in_script(words[0]));
     if (const std::string why = refusal_of(*spec, words); !why.empty()) return writer.error(why);
     if ((spec->flags & kWrite) != 0) {
-        if (!settle(Fate::written)) return writer.error(kKilled);
+        // A workspace can drop the changes of a script that is killed.
+        if (client_.worker.workspace_run == nullptr && !settle(Fate::written)) return writer.error(kKilled);
         client_.worker.has_no_room = false;  // refusing a later write would leave half of its work
     }
     try {
@@ -344,8 +356,7 @@ const char* ScriptRun::look_around() {
     if (must_end && !kill()) leave();
     if (is_killed()) return kKilled;
     // From then on the commands of other nodes' clients fail.
-    if (is_clustered && !has_written() && duration_ms() >= DeadlineExtensions::kLongestMs)
-        return kTooLongForCluster;
+    if (is_clustered && duration_ms() >= DeadlineExtensions::kLongestMs && kill()) return kTooLongForCluster;
     return nullptr;
 }
 
