@@ -22,8 +22,8 @@ class FreePages {
     static constexpr size_t kPage = 4096;
     static constexpr size_t kHugePage = 2UL << 20;
 
-    /// Marks a range of the kernel's pages as free. Returns false, and leaves it to the caller, if memory runs
-    /// out.
+    /// Marks a range of the kernel's pages as free. Returns false, and leaves it to the caller, if memory
+    /// runs out.
     bool put(void* begin, size_t bytes);
     /// The range, or a part of one that was put, is used again; it's all zero.
     void take(void* begin, size_t bytes);

@@ -13,6 +13,7 @@
 #include "commands/hash/hash_replication.h"
 #include "commands/keys/collection_scan.h"
 #include "commands/random_count.h"
+#include "resp/extended_float.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -140,7 +141,7 @@ void hincrby(Call& call) {
 }
 
 void hincrbyfloat(Call& call) {
-    const auto amount = parse_long_double(call.args[3]);
+    const auto amount = parse_extended(call.args[3]);
     if (!amount) return call.reply.error(errors::kNotFloat);
     if (!std::isfinite(*amount)) return call.reply.error("ERR value is NaN or Infinity");
     auto found = find_hash_to_change(call, call.args[1]);
@@ -148,9 +149,9 @@ void hincrbyfloat(Call& call) {
     long double sum = *amount;
     int64_t expire_at_ms = kNoExpiry;
     if (const auto field = found->fields.find(call.args[2])) {
-        const auto number = parse_long_double(field->value);
+        const auto number = parse_extended(field->value);
         if (!number) return call.reply.error("ERR hash value is not a float");
-        sum += *number;
+        sum = to_extended(sum + *number);
         expire_at_ms = field->expire_at_ms;
     }
     if (!std::isfinite(sum)) return call.reply.error("ERR increment would produce NaN or Infinity");

@@ -12,6 +12,7 @@
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
 #include "commands/keys/expiry_argument.h"
+#include "resp/extended_float.h"
 
 namespace torc {
 namespace {
@@ -55,7 +56,10 @@ struct Integers {
     using Number = int64_t;
     using Sum = __int128;
     static constexpr std::string_view kMalformed = "is not an integer or out of range";
+    static constexpr Number kLowest = std::numeric_limits<Number>::lowest();
+    static constexpr Number kHighest = std::numeric_limits<Number>::max();
 
+    static Sum sum(Sum a, Sum b) { return a + b; }
     static std::optional<Number> parse(std::string_view word) { return parse_integer(word); }
     static std::string text(Number number) { return std::to_string(number); }
     static void add(Call& call, Number amount, std::string_view sum, int64_t expire_at_ms) {
@@ -67,8 +71,10 @@ struct Floats {
     using Number = long double;
     using Sum = long double;
     static constexpr std::string_view kMalformed = "is not a valid float";
+    static constexpr Number kLowest = -kHighestExtended, kHighest = kHighestExtended;
 
-    static std::optional<Number> parse(std::string_view word) { return parse_long_double(word); }
+    static Sum sum(Sum a, Sum b) { return to_extended(a + b); }
+    static std::optional<Number> parse(std::string_view word) { return parse_extended(word); }
     static std::string text(Number number) { return format_long_double(number); }
     /// The bounds hold for the rounded sum, so a cluster must not add the amount exactly.
     static void add(Call& call, Number /*amount*/, std::string_view sum, int64_t expire_at_ms) {
@@ -84,8 +90,7 @@ template <class Kind>
 class Increment {
     using Number = typename Kind::Number;
     using Sum = typename Kind::Sum;
-    static constexpr Number kLowest = std::numeric_limits<Number>::lowest();
-    static constexpr Number kHighest = std::numeric_limits<Number>::max();
+    static constexpr Number kLowest = Kind::kLowest, kHighest = Kind::kHighest;
 
   public:
     Increment(Call& call, const Options& options) : call_(call), options_(options) {}
@@ -97,19 +102,20 @@ class Increment {
         Number before = 0;
         if (!at_ms || !value || !read(value->exists ? Word(value->bytes) : Word(), "value", before)) return;
         if (!is_in_range(before)) return call_.reply.error("ERR value cannot be Infinity");
-        const Sum sum = static_cast<Sum>(before) + amount_;
+        const Sum sum = Kind::sum(before, amount_);
         const auto after = static_cast<Number>(std::clamp<Sum>(sum, lowest_, highest_));
         if (after != sum && !options_.saturates) return reply(before, 0);
-        const Sum applied = after == sum ? amount_ : static_cast<Sum>(after) - before;
+        const Sum applied = after == sum ? amount_ : difference(after, before);
         if (!is_in_range(applied)) return call_.reply.error("ERR applied increment would overflow");
         const std::string text = Kind::text(after);
         if (!entry_fits(call_, text.size(), value->bytes.size())) return;
         store(static_cast<Number>(applied), text, value->expire_at_ms, *at_ms);
-        reply(after, static_cast<Number>(static_cast<Sum>(after) - before));  // after rounding
+        reply(after, static_cast<Number>(difference(after, before)));  // after rounding
     }
 
   private:
     static bool is_in_range(Sum number) { return number >= kLowest && number <= kHighest; }
+    static Sum difference(Sum a, Sum b) { return Kind::sum(a, -b); }
 
     /// These return false if they have replied with an error.
     bool read(Word word, std::string_view name, Number& number) {

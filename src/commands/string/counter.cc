@@ -6,6 +6,7 @@
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
 #include "commands/string/string_value.h"
+#include "resp/extended_float.h"
 
 namespace torc {
 namespace {
@@ -53,13 +54,13 @@ void incrbyfloat(Call& call) {
     if (!value) return;
     long double sum = 0;
     if (value->exists) {
-        const auto number = parse_long_double(value->bytes);
+        const auto number = parse_extended(value->bytes);
         if (!number) return call.reply.error(errors::kNotFloat);
         sum = *number;
     }
-    const auto amount = parse_long_double(call.args[2]);
+    const auto amount = parse_extended(call.args[2]);
     if (!amount) return call.reply.error(errors::kNotFloat);
-    sum += *amount;
+    sum = to_extended(sum + *amount);
     if (!std::isfinite(sum)) return call.reply.error("ERR increment would produce NaN or Infinity");
     const std::string text = format_long_double(sum);
     if (!entry_fits(call, text.size(), value->bytes.size())) return;

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "repl/collection/collection.h"
+#include "resp/extended_float.h"
 #include "resp/number.h"
 #include "types/hyperloglog.h"
 
@@ -45,7 +46,9 @@ Unseen sum_unseen(const Cell& cell, const Sibling* value) {
         sum.any = true;
         Decimal amount = total.amount;
         const bool fits = seen == nullptr || subtract_decimal(amount, seen->amount);
-        sum.rounded += fits ? approximate(amount) : approximate(total.amount) - approximate(seen->amount);
+        const long double rounded =
+            fits ? approximate(amount) : to_extended(approximate(total.amount) - approximate(seen->amount));
+        sum.rounded = to_extended(sum.rounded + rounded);
         if (!fits || (sum.exact && !add_decimal(*sum.exact, amount))) sum.exact.reset();
     }
     return sum;
@@ -107,7 +110,7 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value) {
     std::optional<Decimal> base = value == nullptr ? Decimal{} : parse_decimal(value->bytes);
     std::optional<long double> rounded_base;
     if (!base) {
-        rounded_base = parse_long_double(value->bytes);
+        rounded_base = parse_extended(value->bytes);
         if (!rounded_base || std::isinf(*rounded_base)) {
             to.append(value->bytes);
             return;
@@ -118,7 +121,7 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value) {
         Decimal sum = *base;
         if (add_decimal(sum, *unseen.exact)) return append_decimal(to, sum);
     }
-    to += format_long_double((rounded_base ? *rounded_base : approximate(*base)) + unseen.rounded);
+    to += format_long_double(to_extended((rounded_base ? *rounded_base : approximate(*base)) + unseen.rounded));
 }
 
 bool are_racing_hyperloglogs(const Cell& cell) {

@@ -3,6 +3,8 @@
 #include <cmath>
 #include <cstdio>
 
+#include "resp/extended_float.h"
+
 namespace torc {
 namespace {
 
@@ -54,15 +56,15 @@ std::optional<Decimal> parse_decimal(std::string_view text) {
 }
 
 std::optional<Decimal> decimal_of(long double number) {
-    if (!std::isfinite(number) || std::fabs(number) >= 1e37L) return std::nullopt;
+    if (!std::isfinite(number) || std::fabs(number) >= to_extended(1e37L)) return std::nullopt;
     char text[64];
     const int length = std::snprintf(text, sizeof text, "%.17Lf", number);
     return parse_decimal({text, static_cast<size_t>(length)});
 }
 
 long double approximate(const Decimal& decimal) {
-    return static_cast<long double>(decimal.whole) +
-           static_cast<long double>(decimal.fraction) / static_cast<long double>(Decimal::kOne);
+    const long double fraction = static_cast<long double>(decimal.fraction) / Decimal::kOne;
+    return to_extended(to_extended(static_cast<long double>(decimal.whole)) + to_extended(fraction));
 }
 
 void append_decimal(std::string& to, const Decimal& decimal) {
