@@ -78,6 +78,24 @@ TEST(HashIndex, IsEmptyAtFirst) {
     table.index.prefetch_record(5);
 }
 
+// An emulator hands out low addresses, so no other test meets those that Linux uses on ARM64.
+TEST(HashIndex, KeepsTheHighestAddressOfARecord) {
+#ifdef __aarch64__
+    const auto* const record = reinterpret_cast<const Record*>(0xffff'ffff'fff0);
+#else
+    const auto* const record = reinterpret_cast<const Record*>(0x7fff'ffff'fff0);
+#endif
+    TestedIndex table;
+    HashIndex::Context context = table.context();
+    for (const uint64_t hash : {uint64_t{0}, ~uint64_t{0}}) {
+        table.index.insert(hash, IndexEntry::resident(record), context);
+        EXPECT_TRUE(table.index.match(hash, [&](IndexEntry entry, HashIndex::Place) {
+            return !entry.is_cold() && entry.record() == record;
+        }));
+    }
+    table.bytes += context.bytes_delta;
+}
+
 TEST(HashIndex, RandomOperationsAgainstAModel) {
     for (uint64_t seed = 1; seed <= 10; ++seed) {
         Rng rng(seed);
