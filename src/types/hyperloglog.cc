@@ -192,7 +192,9 @@ uint64_t estimate(const Histogram& registers) {
     double sum = kCount * tau((kCount - registers[kRunBits + 1]) / kCount);
     for (size_t value = kRunBits; value >= 1; --value) sum = (sum + registers[value]) * 0.5;
     sum += kCount * sigma(registers[0] / kCount);
-    return static_cast<uint64_t>(std::llroundl(kAlpha * kCount * kCount / sum));
+    const double count = kAlpha * kCount * kCount / sum;
+    // What llroundl() returns beyond its range depends on the processor.
+    return count < 0x1p63 ? static_cast<uint64_t>(std::llroundl(count)) : uint64_t{1} << 63;
 }
 
 }  // namespace

@@ -26,6 +26,14 @@ TEST(HyperLogLog, EstimatesWithinItsError) {
     EXPECT_TRUE(is_dense(hll));
 }
 
+TEST(HyperLogLog, EstimatesAtMostTwoToThe63) {
+    Registers registers{};
+    for (const uint8_t value : {50, 51}) {
+        registers.fill(value);
+        EXPECT_EQ(count(registers), uint64_t{1} << 63);
+    }
+}
+
 // Random changes, sparse and dense, beside an array.
 TEST(HyperLogLog, AgreesWithAnArray) {
     for (const size_t sparse_max : {size_t{0}, size_t{40}, kSparseMax}) {
