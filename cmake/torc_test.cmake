@@ -1,16 +1,22 @@
-# Which of the three builds this is. scripts/test runs several as one ctest run, so the names of the sanitizer builds'
-# tests begin with the build. A developer's `dev` build has the tests of `release`.
+# Which of the four builds this is. scripts/test runs several as one ctest run, so the names of all but the
+# release build's tests begin with the build. A developer's `dev` build has the tests of `release`.
 if(TORC_SANITIZE MATCHES "address")
   set(TORC_TEST_BUILD asan)
 elseif(TORC_SANITIZE MATCHES "thread")
   set(TORC_TEST_BUILD tsan)
+elseif(CMAKE_CROSSCOMPILING)
+  set(TORC_TEST_BUILD arm64)
 else()
   set(TORC_TEST_BUILD release)
 endif()
 
+# The arm64 build has scripts here that run its torc-server and torc under emulation.
+set(TORC_EMULATED ${CMAKE_SOURCE_DIR}/build/arm64/emulated)
+
 # A test that is not in the default run belongs to the first stage of `scripts/test --full` that matches its name.
 # It gets the label stage-STAGE, and the target STAGE-programs builds what it runs.
 set(TORC_STAGES
+  "arm64=arm64"
   "tsan=^tsan"
   "asan-processes=^asan.(process|compat)"
   "asan=^asan"
@@ -39,7 +45,7 @@ function(torc_stage_of name result)
 endfunction()
 
 # torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ...)
-#   ALSO         the sanitizer builds that have the test, besides release
+#   ALSO         the builds that have the test, besides release: asan, tsan, arm64
 #   BY_DEFAULT   the builds in which `scripts/test` runs it: release, unless this says otherwise.
 #                In the other builds only `scripts/test --full` runs it.
 #   FULL         only `scripts/test --full` runs it, in any build

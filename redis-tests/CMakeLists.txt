@@ -27,6 +27,10 @@ if(TARGET torc-server)
   torc_test(NAME compat.cluster-of-one LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes
       --timeout-ms 30000 --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt ${cases})
+  torc_test(FULL NAME compat.arm64-cases LABELS compat TIMEOUT 1800
+    COMMAND redis-tests --server ${TORC_EMULATED}/torc-server --timeout-ms 60000 --differences ${differences} ${cases})
+  torc_test(FULL NAME compat.arm64-random LABELS compat TIMEOUT 1800
+    COMMAND redis-tests --server ${TORC_EMULATED}/torc-server --timeout-ms 60000 --random --seed 1 --count 300)
   # The data types; README.md has the command for all cases.
   torc_test(NAME compat.cluster-of-three LABELS compat TIMEOUT 600
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes --peers 2

@@ -7,7 +7,7 @@ set(tsan_folders base engine keyspace control node server)
 
 # Tests are compiled more often than they run, so they are not optimized; what they test is.
 add_compile_options(-O0)
-if(TORC_SANITIZE)
+if(NOT TORC_TEST_BUILD STREQUAL "release")
   add_compile_definitions(TORC_SHORT_MODELS)  # model_runs.h
 endif()
 
@@ -27,7 +27,8 @@ endif()
 list(APPEND left_out ScaleOut.*)  # it is a test of its own
 list(JOIN left_out ":" left_out)
 
-# Under a sanitizer each of these takes four seconds or more, so only `scripts/test --full` runs them.
+# Under a sanitizer each of these takes four seconds or more, so only `scripts/test --full` runs them. Under
+# emulation it leaves out those of the simulator.
 set(slow_script JsonLibraryTest.DecodesWhatItEncodes)
 set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes
     ZsetValue.AgreesWithAMap PendingEntries.AreTheSameInPagesAndInTheRecord ListValue.IsWhatADeque*
@@ -121,16 +122,20 @@ foreach(folder base tls resp client types rdb import export tools verify script 
     target_link_options(server_test PRIVATE -Wl,--push-state,--no-as-needed -lstdc++ -Wl,--pop-state)
   endif()
   set(slow "")
-  if(DEFINED slow_${folder} AND TORC_SANITIZE)
+  if(DEFINED slow_${folder} AND NOT TORC_TEST_BUILD STREQUAL "release")
     list(JOIN slow_${folder} ":" slow)
-    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 1500 ALSO asan tsan
+    set(builds asan tsan)
+    if(NOT folder STREQUAL "sim")
+      list(APPEND builds arm64)
+    endif()
+    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 1500 ALSO ${builds}
       COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
   set(timeout 1200)
   if(folder STREQUAL "sim")
     set(timeout 1800)  # the longest suite starts first
   endif()
-  torc_test(NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan BY_DEFAULT asan
+  torc_test(NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 BY_DEFAULT asan
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 torc_test(FULL NAME unit.scale_out LABELS sim TIMEOUT 1800 COMMAND sim_test --gtest_filter=ScaleOut.*)

@@ -5,7 +5,7 @@
 
 namespace torc {
 
-/// Returns how many of `runs` histories this build plays. Sanitizer builds play a thirtieth.
+/// Returns how many of `runs` histories this build plays. Sanitizer and emulated builds play a thirtieth.
 constexpr uint64_t model_runs(uint64_t runs) {
 #ifdef TORC_SHORT_MODELS
     return runs / 30;

@@ -187,6 +187,23 @@ endforeach()
 torc_test(FULL NAME process.upgrade_linearizable LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${server} with_linearizable_keys)
 torc_test(FULL NAME process.upgrade_admission LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/admission_upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${server})
 
+# ---- architectures: this build's programs together with those of the arm64 preset
+if(TORC_TEST_BUILD STREQUAL "arm64")
+  foreach(program torc-server torc)
+    list(JOIN CMAKE_CROSSCOMPILING_EMULATOR "' '" emulator)
+    file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/emulated/${program}
+      CONTENT "#!/bin/sh\nexec '${emulator}' '$<TARGET_FILE:${program}>' \"$@\"\n"
+      FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
+    add_dependencies(arm64-programs ${program})
+  endforeach()
+endif()
+set(both ${server} ${tool} ${TORC_EMULATED}/torc-server ${TORC_EMULATED}/torc)
+torc_test(FULL NAME process.arm64_directories LABELS process TIMEOUT 900 COMMAND ${python} ${here}/releases/architectures_test.py ${both} Directories)
+torc_test(FULL NAME process.arm64_cluster LABELS process TIMEOUT 900 COMMAND ${python} ${here}/releases/architectures_test.py ${both} MixedCluster)
+foreach(release second third)
+  torc_test(FULL NAME process.arm64_${release}_release LABELS process TIMEOUT 600 COMMAND ${python} ${here}/releases/${release}_release_test.py ${TORC_EMULATED}/torc-server ${TORC_EMULATED}/torc)
+endforeach()
+
 # ---- clients: client libraries and applications
 torc_test(NAME compat.hiredis LABELS compat TIMEOUT 300 COMMAND hiredis_process_test ENVIRONMENT ${server_path})
 torc_test(NAME compat.python LABELS compat TIMEOUT 300 COMMAND ${python} ${here}/clients/python_client_test.py ENVIRONMENT ${server_path})
