@@ -84,7 +84,9 @@ if(TORC_CRASH_POINTS)
   add_compile_definitions(TORC_CRASH_POINTS)
 endif()
 find_program(TORC_MOLD mold)
-if(TORC_MOLD)
+if(TORC_MOLD AND CMAKE_CROSSCOMPILING)
+  add_link_options(-B/usr/libexec/mold)  # with -fuse-ld, a cross compiler would look for a mold with its own prefix
+elseif(TORC_MOLD)
   add_link_options(-fuse-ld=mold)
 endif()
 
