@@ -26,8 +26,8 @@ constexpr std::string_view kTooManyConflicts =
 constexpr std::string_view kWorkspaceIsFull =
     "ERR a command on several slots can't read or write more than 1 GB; the command was not applied";
 constexpr std::string_view kTooManyRounds =
-    "ERR a script on several slots can't follow keys one by one for more than 5000 keys or 8 s; the command "
-    "was not applied";
+    "ERR a script on several slots can follow at most 5000 keys one by one, for at most 8 s; the command was "
+    "not applied";
 
 /// A script could loop for ever on keys that never had these values together.
 bool needs_locks(const CommandSpec& spec) {
@@ -229,7 +229,7 @@ bool CrossShardTransaction::run(Args args) {
     if (may_wait_for_elements(spec_)) used_keys_ = workspace.key_names();
 
     if (!workspace.is_complete() && !once.is_killed)
-        may_run_again() ? fetch() : refuse(kTooManyRounds);
+        ++try_.runs < max_runs() ? fetch() : refuse(kTooManyRounds);
     else if (workspace.is_too_large() || !workspace.refusal.empty())
         refuse(workspace.is_too_large() ? kWorkspaceIsFull : workspace.refusal);
     else
@@ -237,9 +237,8 @@ bool CrossShardTransaction::run(Args args) {
     return true;
 }
 
-bool CrossShardTransaction::may_run_again() {
-    const bool is_slow = parts_.worker.now_ms - try_.time_ms > kSlowAttemptMs;
-    return ++try_.runs < (is_slow ? kMaxSlowRuns : kMaxRuns);
+unsigned CrossShardTransaction::max_runs() const {
+    return parts_.worker.now_ms - try_.time_ms > kSlowAttemptMs ? kMaxSlowRuns : kMaxRuns;
 }
 
 void CrossShardTransaction::conclude(Args args, CommitRecord record) {

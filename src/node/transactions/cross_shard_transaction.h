@@ -63,7 +63,7 @@ class CrossShardTransaction final : public CrossShardCommand,
     void fetch();
     void send_round(std::vector<ShardStep> steps, Phase next);
     bool run(Args args);
-    bool may_run_again();
+    unsigned max_runs() const;
     void conclude(Args args, CommitRecord record);
     std::string refusal_of(Args args, const CommitRecord& record) const;
     void commit(CommitRecord record);

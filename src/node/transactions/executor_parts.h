@@ -34,8 +34,8 @@ struct ExecutorParts {
     }
     size_t attempts() const { return static_cast<size_t>(attempt_mark.use_count()) - 1; }
 
-    /// The attempt counts as running on this node from now on.
-    /// This sets the id, the patience and the registration of `terms`.
+    /// The attempt counts as running on this node from now on. This sets the id, the patience and the
+    /// registration of `terms`.
     std::shared_ptr<TransactionAttempt> begin_attempt(SharedStepPort port, TransactionAttempt::Terms terms) {
         RunningAttempts& running = peers.cluster.transactions->running;
         terms.id = {peers.cluster.self, running.next_number()};

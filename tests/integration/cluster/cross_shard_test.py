@@ -321,6 +321,12 @@ class Leaderless(FiveNodes):
 class Linearizable(Leaderless):
     linearizable = True
 
+    def test_a_long_chain_of_keys_ends_with_an_error_and_frees_its_locks(self):
+        self.client.call("MSET", *(word for link in range(5100) for word in (f"link{link}", f"link{link + 1}")))
+        script = "redis.call('INCR', 'count') local key = 'link0' while key do key = redis.call('GET', key) end"
+        self.assertIn("keys one by one", str(self.client.ask("EVAL", script, 0)))
+        self.assertIsNone(self.clients[1].call("GET", "count"))
+
 
 if __name__ == "__main__":
     SERVER = sys.argv.pop(1)

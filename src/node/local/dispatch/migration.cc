@@ -108,8 +108,7 @@ bool waits_for_migration(const WorkerCore& worker, const ClientState& client, co
     const auto is_held = [&](std::string_view key) {
         return worker.node.migrating.holds(key, worker.now_ms);
     };
-    // A cross-shard transaction waits before it locks. Its later steps must go on, or MIGRATE would wait for
-    // it.
+    // A transaction waits before it locks. Its later steps must go on, because MIGRATE waits for them.
     if ((spec.flags & kTransactionStep) != 0)
         return may_meet_locks(args[kStepBytesAt]) &&
                std::ranges::any_of(args.subspan(kStepKeysAt),
