@@ -50,7 +50,8 @@ int run_check(const std::vector<std::string>& arguments) {
     const auto repaired = repair_directory(posix_disk(), parsed->directory, *files, *report, random);
     if (!repaired) return report_failure("check", repaired.error());
     for (const auto& line : repaired->lines) fmt::print("{}\n", line);
-    fmt::print("repaired: {} records lost; the originals are in {}\n", repaired->lost_records,
+    fmt::print("repaired: {} records lost{}; the originals are in {}\n", repaired->lost_records,
+               repaired->may_have_lost_more ? ", besides any that were too damaged to count" : "",
                repaired->set_aside);
 
     const auto files_now = read_directory(posix_disk(), parsed->directory);

@@ -136,6 +136,7 @@ class Repair {
         TORC_CRASH_POINT("repair.after_rewrite");
         // Without the manifest nobody can tell whether a segment is missing.
         if (!check_.damaged_segments.empty() || tables_lost_entries_ || !files_.manifest_problem.empty()) {
+            report_.may_have_lost_more = true;
             if (auto marked = mark_loss(disk_, directory_); !marked) return fail(marked.error());
         }
         if (auto done = exchange(); !done) return fail(done.error());

@@ -27,6 +27,7 @@ struct DirectoryRepairReport {
     std::vector<std::string> lines;  // what was done, and each key that lost its value
     uint64_t kept_records = 0;
     uint64_t lost_records = 0;
+    bool may_have_lost_more = false;  // damage can hide how many records a range held
 };
 
 /// `check` is what check_directory said of the same files. The caller holds the directory's lock.

@@ -98,7 +98,9 @@ TEST_F(TableRepairTest, ADamagedFooterCopyLosesNothing) {
     add_usual_table();
     data.disk.flip_bit(path(), files().tables[0].listed.bytes - 1, 1);
     EXPECT_FALSE(check().clean());
-    EXPECT_EQ(repair().lost_records, 0u);
+    const DirectoryRepairReport report = repair();
+    EXPECT_EQ(report.lost_records, 0u);
+    EXPECT_FALSE(report.may_have_lost_more);
     EXPECT_EQ(entries_in_table(), 100u);
     EXPECT_FALSE(has_loss_mark());
 }
@@ -112,7 +114,9 @@ TEST_F(TableRepairTest, AValueThatWasDamagedInTheLogIsDroppedByName) {
 TEST_F(TableRepairTest, AMissingTableLeavesItsWatermarkBehind) {
     add_usual_table();
     ASSERT_TRUE(data.disk.remove(path()));
-    EXPECT_THAT(repair().lines, ::testing::Contains(::testing::HasSubstr("all keys of slots 96 to 111")));
+    const DirectoryRepairReport report = repair();
+    EXPECT_THAT(report.lines, ::testing::Contains(::testing::HasSubstr("all keys of slots 96 to 111")));
+    EXPECT_TRUE(report.may_have_lost_more);
     EXPECT_EQ(entries_in_table(), 0u);
     EXPECT_EQ(files().manifest.tables.at(0).watermark, data.lsn);
     EXPECT_TRUE(has_loss_mark());
