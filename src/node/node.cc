@@ -44,8 +44,9 @@ namespace torc {
 namespace {
 
 constexpr unsigned kWarmBudget = 512;  // keys per step
-/// A log that no reply waits for is written when it has waited this long.
-constexpr int64_t kLeisureMs = 5000;
+/// A log that no reply waits for is written when it has waited this long. The wait begins and ends with a sync
+/// step, once a second, so a change reaches the file within the five seconds that the manual promises.
+constexpr int64_t kLeisureMs = 3000;
 constexpr int64_t kMaxSnapshotAgeMs = 2500;
 
 void sample_free_space(NodeCore& node) {

@@ -103,6 +103,17 @@ TEST_F(Durability, WithoutALogNothingIsWrittenButWhatIsThereIsLoaded) {
     EXPECT_EQ(disk->used_bytes(), before);
 }
 
+TEST_F(Durability, WithSavePointsAloneACrashLosesAtMostFiveSeconds) {
+    start({"--appendonly", "no", "--save", "3600 1"});
+    ASSERT_EQ(connect()("SET k v"), "+OK\r\n");
+    for (int second = 0; second < 5; ++second) {
+        clock.advance_ms(999);
+        node->sync_step();
+    }
+    crash_and_restart();
+    EXPECT_EQ(connect()("GET k"), "$1\r\nv\r\n");
+}
+
 // Invariant 18
 TEST_F(Durability, SwitchingTheLogOnWritesEveryLiveRecordBeforeItSaysOk) {
     start({"--appendonly", "no", "--save", ""});
