@@ -28,11 +28,17 @@ bool waits_for_lost_member(const ControlState& state, const RingState& ring) {
            });
 }
 
-void log_coordination(const RingState& before, const RingState& after) {
-    const bool has_one = after.coordinators == Coordinators::one;
-    if (has_one && before.coordinators != Coordinators::one)
+void log_switch_to_one(const RingState& ring) {
+    if (RingTable(ring).decides_as_one())
         log_notice(
             "The ring has switched to one coordinator for all slots. TORC.RING COORDINATORS ALL undoes that");
+    else
+        log_notice("The ring is set to one coordinator. That takes effect once each node holds every key");
+}
+
+void log_coordination(const RingState& before, const RingState& after) {
+    const bool has_one = after.coordinators == Coordinators::one;
+    if (has_one && before.coordinators != Coordinators::one) log_switch_to_one(after);
     for (const RingMember& member : after.members)
         if (has_one && after.is_spare(member.id) && !before.is_spare(member.id))
             log_warning("Node {} has {} a spare. {}", node_name(member.id),

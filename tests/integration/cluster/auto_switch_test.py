@@ -241,6 +241,8 @@ class Spares(ThreeNodes):
         self.assertEqual(second.call("EXISTS", *(f"key{number}" for number in range(200))), 200)
         with self.assertRaisesRegex(ErrorReply, "^CROSSSLOT .*drain nodes"):
             second.call("RENAME", "key0", "renamed")
+        self.choose("one")
+        self.assertIn("takes effect once each node holds every key", second.log_text())
 
 
 if __name__ == "__main__":
