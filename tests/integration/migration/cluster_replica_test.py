@@ -141,7 +141,8 @@ class Sharding(ReplicaCase):
         keys = redis.call("DBSIZE")
         node.call("TORC.RING", "COORDINATORS", "ALL")
         wait_for("the link ends", lambda: not is_linked(redis))
-        self.assertRaisesRegex(ErrorReply, "a sharded cluster .* COORDINATORS ONE", node.call, "PSYNC", "?", -1)
+        self.assertRaisesRegex(ErrorReply, "^ERR a sharded cluster .* COORDINATORS ONE", node.call, "PSYNC", "?", -1)
+        wait_for("the replica waits between its attempts", lambda: "NOMASTERLINK a sharded cluster" in redis.log_text())
         self.assertEqual(redis.call("DBSIZE"), keys)
 
 

@@ -54,6 +54,13 @@ void reply_with_functions(Call& call, bool by_stream) {
     call.client.close_after_reply = true;
 }
 
+/// After -NOMASTERLINK a Redis replica waits a second. After -ERR it reconnects at once, again and again, so
+/// only tools get that: they announce no port, and give up.
+void refuse_follower(Call& call, const Followers::Introduction& itself, const Error& error) {
+    const bool retries = error.kind == ErrorKind::busy || itself.port != 0;
+    call.reply.error(fmt::format("{} {}", retries ? "NOMASTERLINK" : "ERR", error.message));
+}
+
 }  // namespace
 
 FollowerTable::FollowerTable(const Config& config, const Clock& clock, Disk& disk, ClientRegistry& clients,
@@ -147,7 +154,7 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
     const Introduction itself = introduction(call.client);
     if (itself.only_functions) return reply_with_functions(call, !stream.empty());
     if (const auto admitted = source_->admits_replica(); !admitted)
-        return call.reply.error(admitted.error().message);
+        return refuse_follower(call, itself, admitted.error());
     introduce(call.client, itself);
     ClientCore& client = clients_.core_of(call.client);
     FollowerLink& follower = *client.follower;

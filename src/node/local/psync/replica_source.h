@@ -29,7 +29,8 @@ class ReplicaSource {
   public:
     virtual ~ReplicaSource() = default;
 
-    /// The message of an error is the reply to PSYNC. All shards are locked, and the mutex is not held.
+    /// Errors, whose message goes into the reply to PSYNC: `busy` for a while, or `refused` until an operator
+    /// acts. All shards are locked, and the mutex is not held.
     virtual Result<void> admits_replica() const { return {}; }
     /// Stream ids begin with this text.
     virtual std::string stream_prefix() const { return {}; }

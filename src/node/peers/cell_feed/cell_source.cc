@@ -40,7 +40,8 @@ Result<void> check_keeps_all_keys(const ClusterCore& cluster) {
         return fail(
             ErrorKind::refused,
             "a sharded cluster can have no Redis replicas. Switch it to one coordinator with TORC.RING "
-            "COORDINATORS ONE, or write an RDB file with `torc export`");
+            "COORDINATORS ONE, and drain nodes until each holds every key. Or write an RDB file with `torc "
+            "export`");
     if (keeps_every_key(cluster, ring, cluster.self)) return {};
     std::vector<std::string> others;
     for (const Peer& peer : topology->peers)
@@ -86,11 +87,9 @@ CellSource::CellSource(NodeCore& node, const Functions& functions)
     : node_(node), functions_(functions), journal_(node.config.live.output_replica.hard_bytes) {}
 
 Result<void> CellSource::admits_replica() const {
-    if (const auto keeps = check_keeps_all_keys(*node_.cluster); !keeps)
-        return fail(ErrorKind::refused, "ERR " + keeps.error().message);
-    // Redis keeps its data on this error, and tries again.
+    if (auto keeps = check_keeps_all_keys(*node_.cluster); !keeps) return keeps;
     if (!is_copy_in_sync(*node_.cluster) || node_.cluster->topology()->ring->state().colocation.is_changing())
-        return fail(ErrorKind::busy, "NOMASTERLINK this node is catching up with the cluster");
+        return fail(ErrorKind::busy, "this node is catching up with the cluster");
     return {};
 }
 
