@@ -161,7 +161,7 @@ void WriteOp::settle_if_met() {
 
 bool WriteOp::over() {
     // Unanswered, it waits for its deadline: who was lost may be back before (send_again()).
-    return answered_ && !ring_is_old_ &&
+    return answered_ && !has_heard_of_newer_ring() &&
            std::ranges::none_of(targets_, [](const Target& target) { return target.waiting; });
 }
 
@@ -229,8 +229,8 @@ void WriteOp::on_race(Target& target) {
 
 bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
     const auto target = std::ranges::find(targets_, from, &Target::node);
-    if (target == targets_.end() || !target->waiting) return false;
-    target->waiting = false;
+    if (target == targets_.end() || !(target->waiting || target->has_newer_ring)) return false;
+    target->waiting = target->has_newer_ring = false;
     if (!answered_ && is_of_older_ring()) {
         restart();
         return over();
@@ -250,7 +250,7 @@ bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
     } else if (ack.status == BusStatus::concurrent) {
         on_race(*target);
     } else if (ack.status == BusStatus::elsewhere) {
-        ring_is_old_ = true;
+        target->has_newer_ring = true;
     } else if (ack.status == BusStatus::unlike && has_deltas(changes_)) {
         reconcile(*target);
     } else if (ack.status == BusStatus::unlike) {
@@ -274,6 +274,10 @@ bool WriteOp::on_peer_lost(NodeId peer) {
     return over();
 }
 
+bool WriteOp::has_heard_of_newer_ring() const {
+    return std::ranges::any_of(targets_, &Target::has_newer_ring);
+}
+
 bool WriteOp::is_of_older_ring() const {
     return epoch_ != peers_.plans.topology().ring->epoch();
 }
@@ -281,7 +285,6 @@ bool WriteOp::is_of_older_ring() const {
 /// Not after a pause, as send_again().
 void WriteOp::restart() {
     if (!answered_ && begun_.pauses != peers_.fencing.pauses()) return;
-    ring_is_old_ = false;
     const bool was_answered = answered_;
     if (acks_ != nullptr) acks_->replicas.clear();
     start();
@@ -289,9 +292,9 @@ void WriteOp::restart() {
 }
 
 bool WriteOp::on_tick(int64_t now_ms) {
-    const bool knows_better = ring_is_old_ && peers_.plans.topology().version != plan_->version;
+    const bool knows_better = has_heard_of_newer_ring() && peers_.plans.topology().version != plan_->version;
     if (knows_better || (!answered_ && is_of_older_ring())) restart();
-    if (!ring_is_old_) send_again();
+    if (!has_heard_of_newer_ring()) send_again();
     if (!is_of_older_ring()) settle_if_met();  // the lease of a silent replica may have ended
     if (hedged_ || now_ms - started_ms_ < kSilenceMs) return over();
     // An owner that is still receiving a large write isn't silent, and more copies would slow it down.

@@ -70,7 +70,11 @@ class WriteOp final : public BusOp {
         uint8_t reconciled = 0;  // so often
         bool raced = false;      // it has answered `concurrent`, and will never acknowledge this write
         bool objects = false;    // an owner whose answer may hide a race, until it acknowledges
+        /// It has answered `elsewhere`, so the write is sent again when this node has a newer ring. That answer
+        /// may belong to a send before restart(), and so a further one is accepted.
+        bool has_newer_ring = false;
     };
+    bool has_heard_of_newer_ring() const;
     bool send_changes(NodeId node, MergeReason reason);
     void send_to(NodeId node, size_t place, bool stand_in);
     void find_stand_in(size_t place);
@@ -96,8 +100,7 @@ class WriteOp final : public BusOp {
     const Terms terms_;
     bool answered_ = false;
     bool hedged_ = false;
-    bool ring_is_old_ = false;  // a replica said so: sent again as soon as ours is newer
-    uint64_t epoch_ = 0;        // of the ring that plan_ is by
+    uint64_t epoch_ = 0;  // of the ring that plan_ is by
     Quorum quorum_;  // stand-ins count
     Quorum owners_;  // they don't
     boost::container::small_vector<Target, 3> targets_;

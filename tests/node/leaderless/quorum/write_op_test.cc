@@ -180,6 +180,22 @@ TEST_F(Writes, WhoHasANewerRingMakesItStartAnew) {
     EXPECT_EQ(client_->take(), "+OK\r\n");
 }
 
+TEST_F(Writes, LateRefusalsOfTheOldRingDoNotHideTheAcknowledgementsOfTheNew) {
+    begin();
+    EXPECT_EQ(set(), "");
+    const uint64_t op = merge_to(kB).op();
+    (void)merge_to(kC);
+    ++ring.epoch;
+    publish();
+    pass_ms(100);
+    const uint64_t again = merge_to(kB).op();
+    ack(kB, op, BusStatus::elsewhere);
+    ack(kC, op, BusStatus::elsewhere);
+    EXPECT_EQ(client_->take(), "");
+    ack(kB, again);
+    EXPECT_EQ(client_->take(), "+OK\r\n");
+}
+
 // vopr seed 1289: two copies were enough by a ring that was over.
 TEST_F(Writes, AcknowledgementsAreCountedByThePresentRing) {
     begin();
