@@ -45,14 +45,12 @@ function(torc_stage_of name result)
 endfunction()
 
 # torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ...)
-#   ALSO         the builds that have the test, besides release: asan, tsan, arm64
-#   BY_DEFAULT   the builds in which `scripts/test` runs it: release, unless this says otherwise.
-#                In the other builds only `scripts/test --full` runs it.
-#   FULL         only `scripts/test --full` runs it, in any build
+#   ALSO         the builds that have the test, besides release: asan, tsan, arm64. Only `scripts/test --full` makes them
+#   FULL         only `scripts/test --full` runs it, in the release build too
 #   TIMEOUT      seconds; tests with a longer one start first
 #   SERIAL       no other test runs beside it
 function(torc_test)
-  cmake_parse_arguments(ARG "SERIAL;FULL" "NAME;TIMEOUT" "LABELS;ALSO;BY_DEFAULT;COMMAND;ENVIRONMENT" ${ARGN})
+  cmake_parse_arguments(ARG "SERIAL;FULL" "NAME;TIMEOUT" "LABELS;ALSO;COMMAND;ENVIRONMENT" ${ARGN})
   set(name ${ARG_NAME})
   if(NOT TORC_TEST_BUILD STREQUAL "release")
     if(NOT TORC_TEST_BUILD IN_LIST ARG_ALSO)
@@ -60,11 +58,8 @@ function(torc_test)
     endif()
     set(name ${TORC_TEST_BUILD}.${ARG_NAME})
   endif()
-  if(NOT ARG_BY_DEFAULT)
-    set(ARG_BY_DEFAULT release)
-  endif()
   set(stage default)
-  if(ARG_FULL OR NOT TORC_TEST_BUILD IN_LIST ARG_BY_DEFAULT)
+  if(ARG_FULL OR NOT TORC_TEST_BUILD STREQUAL "release")
     torc_stage_of(${name} stage)
   endif()
   if(NOT TARGET ${stage}-programs)

@@ -7,19 +7,12 @@ set(tsan_folders base engine keyspace control node server)
 
 # Tests are compiled more often than they run, so they are not optimized; what they test is.
 add_compile_options(-O0)
-if(NOT TORC_TEST_BUILD STREQUAL "release")
-  add_compile_definitions(TORC_SHORT_MODELS)  # model_runs.h
-endif()
 
-# Long plays in one thread are for the release build, which takes a tenth of the time: shorter tests and vopr take the
-# sanitizers the same ways.
-set(left_out "")
-if(NOT TORC_TEST_BUILD STREQUAL "release")
-  set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
-      RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
-      TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5
-      VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.* Linearizable/KeyMoves.*)
-endif()
+# Only the stage `models` runs these long plays. Shorter tests and vopr take the sanitizers through the same code.
+set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
+    RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
+    TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5
+    VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.* Linearizable/KeyMoves.*)
 if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
        StoreTest.*AgainstAModel*)
@@ -122,21 +115,23 @@ foreach(folder base tls resp client types rdb import export tools verify script 
   if(folder STREQUAL "server")
     target_link_options(server_test PRIVATE -Wl,--push-state,--no-as-needed -lstdc++ -Wl,--pop-state)
   endif()
-  set(slow "")
-  if(DEFINED slow_${folder} AND NOT TORC_TEST_BUILD STREQUAL "release")
-    list(JOIN slow_${folder} ":" slow)
+  list(JOIN slow_${folder} ":" slow)
+  set(short_models ENVIRONMENT TORC_SHORT_MODELS=1)  # model_runs.h
+  if(TORC_TEST_BUILD STREQUAL "release")
+    torc_test(FULL NAME unit.${folder}_all LABELS unit TIMEOUT 3600 COMMAND ${folder}_test --gtest_filter=-ScaleOut.*)
+  elseif(slow)
     set(builds asan tsan)
     if(NOT folder STREQUAL "sim")
       list(APPEND builds arm64)
     endif()
-    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 1500 ALSO ${builds}
+    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 1500 ALSO ${builds} ${short_models}
       COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
   set(timeout 1200)
   if(folder STREQUAL "sim")
     set(timeout 1800)  # the longest suite starts first
   endif()
-  torc_test(NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 BY_DEFAULT asan
+  torc_test(NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 ${short_models}
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 torc_test(FULL NAME unit.scale_out LABELS sim TIMEOUT 1800 COMMAND sim_test --gtest_filter=ScaleOut.*)

@@ -2,16 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdlib>
 
 namespace torc {
 
-/// Returns how many of `runs` histories this build plays. Sanitizer and emulated builds play a thirtieth.
-constexpr uint64_t model_runs(uint64_t runs) {
-#ifdef TORC_SHORT_MODELS
-    return runs / 30;
-#else
-    return runs;
-#endif
+/// Returns how many of `runs` histories to play: all, or a thirtieth if the environment has
+/// TORC_SHORT_MODELS.
+inline uint64_t model_runs(uint64_t runs) {
+    return std::getenv("TORC_SHORT_MODELS") != nullptr ? runs / 30 : runs;
 }
 
 }  // namespace torc

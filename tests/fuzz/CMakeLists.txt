@@ -12,6 +12,6 @@ foreach(source ${sources})
   # What a run finds goes to the first folder, so that isn't the seeds'.
   set(found ${CMAKE_CURRENT_BINARY_DIR}/found/${corpus})
   file(MAKE_DIRECTORY ${found})
-  torc_test(NAME fuzz.${corpus} LABELS fuzz ALSO asan BY_DEFAULT asan
+  torc_test(NAME fuzz.${corpus} LABELS fuzz ALSO asan
     COMMAND ${target} -seed=1 -runs=20000 -max_len=4096 ${found} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${corpus})
 endforeach()
