@@ -47,7 +47,8 @@ void CommandTrace::add(TraceRecord::Kind kind, uint64_t number, uint64_t ns, Arg
     size_t bytes = records.size();
     if (bytes >= kMaxRecordBytes) return;
     for (const std::string_view word : words) bytes += word.size() + 1;
-    if (kind == TraceRecord::Kind::slow || bytes > kMaxRecordBytes)
+    using enum TraceRecord::Kind;
+    if (kind == slow || kind == large_request || kind == large_reply || bytes > kMaxRecordBytes)
         append_trace_record(records, kind, number, ns, ShortenedWords(words).strings());
     else
         append_trace_record(records, kind, number, ns, words);

@@ -1,5 +1,5 @@
 // What a forwarded command did on the node that ran it. That node counts nothing, and sends the trace ahead
-// of the reply. The client's node enters it into its statistics, slow log, ACL log and MONITOR.
+// of the reply. The client's node enters it into its statistics, command logs, ACL log and MONITOR.
 // docs/internals/bus-protocol.md has the format.
 //
 // Thread rule: one thread at a time.
@@ -45,6 +45,8 @@ struct TraceRecord {
         denial = 6,    // the ACL refused the word to a script. `number` is the Denial::Reason
         read = 7,      // a script read this undeclared key, of `number` bytes, while some client caches
         refusal = 8,   // the forwarded command itself was refused before it ran. The word is the error code
+        large_request = 9,  // these words, shortened, were a request of `number` bytes
+        large_reply = 10,   // the same for the bytes of their reply
     };
     Kind kind = Kind::calls;
     uint64_t number = 0, ns = 0;
@@ -62,7 +64,7 @@ class CommandTrace {
     void count_call(const CommandSpec& spec, uint64_t ns);
     /// `error` is the reply without its '-'; it is empty if only a part of the reply is an error.
     void count_failure(const CommandSpec& spec, std::string_view error);
-    /// Shortens the words of a `slow` record, and those that would exceed the bound. Does nothing once the
+    /// Shortens the words of a record for a log, and those that would exceed the bound. Does nothing once the
     /// bound is reached.
     void add(TraceRecord::Kind kind, uint64_t number, uint64_t ns, Args words);
 

@@ -57,15 +57,24 @@ void UsageStats::update_min_bytes() {
     min_bytes_ = wants_keys() ? 0 : std::min(requests_.min_bytes.load(), replies_.min_bytes.load());
 }
 
+bool UsageStats::is_large(const CommandSpec& spec, MeasuredPart part, size_t bytes) const {
+    return (spec.flags & kSkipSlowlog) == 0 &&
+           (part == MeasuredPart::request ? requests_ : replies_).takes(bytes);
+}
+
+void UsageStats::record_size(MeasuredPart part, size_t bytes, std::vector<std::string> words,
+                             const ClientState& client, int64_t now_ms) {
+    SizeLog& log = part == MeasuredPart::request ? requests_ : replies_;
+    if (log.takes(bytes))
+        log.entries.add_shortened(std::move(words), static_cast<int64_t>(bytes), now_ms / 1000,
+                                  client.address, client.name, log.max_length.load());
+}
+
 void UsageStats::record_sizes(const MeasuredCommand& command, const ClientState& client, int64_t now_ms) {
-    if ((command.spec.flags & kSkipSlowlog) != 0) return;
-    const auto add_if_large = [&](SizeLog& log, size_t bytes) {
-        if (bytes == 0 || bytes < log.min_bytes.load(std::memory_order_relaxed)) return;
-        log.entries.add(ShownWords(command.spec, command.args), static_cast<int64_t>(bytes), now_ms / 1000,
-                        client.address, client.name, log.max_length.load());
-    };
-    add_if_large(requests_, command.request_bytes);
-    add_if_large(replies_, command.reply_bytes);
+    for (const MeasuredPart part : {MeasuredPart::request, MeasuredPart::reply})
+        if (const size_t bytes = command.bytes_of(part); is_large(command.spec, part, bytes))
+            record_size(part, bytes, ShortenedWords(ShownWords(command.spec, command.args)).strings(), client,
+                        now_ms);
 }
 
 void UsageStats::record_keys(unsigned thread, const MeasuredCommand& command, std::span<const UsedKey> keys) {

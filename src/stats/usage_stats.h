@@ -13,7 +13,9 @@
 #include <memory>
 #include <mutex>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "commands/args.h"
 #include "commands/client_state.h"
@@ -26,12 +28,18 @@ namespace torc {
 
 class Config;
 
+enum class MeasuredPart : uint8_t { request, reply };
+
 /// A command that has run. If it blocks it is recorded twice: without a reply, and later without a request.
 struct MeasuredCommand {
     const CommandSpec& spec;
     Args args;
     uint64_t ns = 0;
     size_t request_bytes = 0, reply_bytes = 0;
+
+    size_t bytes_of(MeasuredPart part) const {
+        return part == MeasuredPart::request ? request_bytes : reply_bytes;
+    }
 };
 
 /// The size of a command as an array of bulk strings, which is how clients send it.
@@ -52,7 +60,12 @@ class UsageStats final : public UsageView {
     /// A command whose request and reply are both smaller needn't be recorded. 0 while wants_keys().
     size_t min_bytes() const { return min_bytes_.load(std::memory_order_relaxed); }
     bool wants_keys() const { return hot_keys_.is_active() || slot_cpu_.load() || slot_net_.load(); }
-    /// On the client's thread.
+    /// True if a request or reply of this size belongs in its log.
+    bool is_large(const CommandSpec& spec, MeasuredPart part, size_t bytes) const;
+    /// Adds a command to the log of that part, if the part is large. `words` are shortened already. On the
+    /// client's thread, as is the next.
+    void record_size(MeasuredPart part, size_t bytes, std::vector<std::string> words,
+                     const ClientState& client, int64_t now_ms);
     void record_sizes(const MeasuredCommand& command, const ClientState& client, int64_t now_ms);
     /// Divides the command's cost evenly among its keys.
     void record_keys(unsigned thread, const MeasuredCommand& command, std::span<const UsedKey> keys);
@@ -70,6 +83,10 @@ class UsageStats final : public UsageView {
     struct SizeLog {
         SlowLog entries;
         std::atomic<size_t> min_bytes{SIZE_MAX}, max_length{0};
+
+        bool takes(size_t bytes) const {
+            return bytes != 0 && bytes >= min_bytes.load(std::memory_order_relaxed);
+        }
     };
     struct SlotCounters {
         std::atomic<uint64_t> ns{0}, bytes_in{0}, bytes_out{0};

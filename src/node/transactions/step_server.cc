@@ -7,6 +7,7 @@
 #include "keyspace/cluster_state/transaction_state.h"
 #include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/gates.h"
+#include "stats/stopwatch.h"
 #include "transaction/lock_table.h"
 #include "transaction/step_codec.h"
 
@@ -55,9 +56,22 @@ void StepServer::serve(Call& call) {
 
     // Like an EXEC, a step can't start again once it has changed a key.
     const TemporaryValue reads_in_place(worker_.run.pages.cold.read_in_place, true);
-    const StepReply reply = run(call, *step);
+    const bool is_measured = worker_.node.usage->wants_keys() && !step->moves_keys;
+    const uint64_t start = is_measured ? Stopwatch::ticks() : 0;
+    const std::string reply = encode_step_reply(run(call, *step));
     call.reply.raw("+");
-    call.reply.raw(encode_step_reply(reply));
+    call.reply.raw(reply);
+    if (is_measured)
+        charge_keys(*step, {call.spec, call.args, Stopwatch::to_ns(Stopwatch::ticks() - start),
+                            request_size(call.args), reply.size()});
+}
+
+/// For HOTKEYS and CLUSTER SLOT-STATS.
+void StepServer::charge_keys(const ShardStep& step, const MeasuredCommand& cost) const {
+    std::vector<UsedKey> keys;
+    keys.reserve(step.keys.size());
+    for (const StepKey& key : step.keys) keys.push_back({split_cell_name(key.name).key, key_slot(key.name)});
+    worker_.node.usage->record_keys(worker_.index, cost, keys);
 }
 
 StepReply StepServer::run(Call& call, const ShardStep& step) {

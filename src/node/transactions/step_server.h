@@ -9,6 +9,7 @@
 #include "keyspace/workspace/key_changes.h"
 #include "node/transactions/remote_waits.h"
 #include "node/transactions/shard_reader.h"
+#include "stats/usage_stats.h"
 
 namespace torc {
 
@@ -20,6 +21,7 @@ class StepServer final : public StepHost {
     void serve(Call& call) override;
 
   private:
+    void charge_keys(const ShardStep& step, const MeasuredCommand& cost) const;
     StepReply run(Call& call, const ShardStep& step);
     StepReply fetch(const Call& call, const ShardStep& step);
     bool fits_ring(const ShardStep& step) const;

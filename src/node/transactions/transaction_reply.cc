@@ -27,7 +27,7 @@ Outcome reply_with_result(ClientCore& client, const Prepared& command, Workspace
         const bool is_muted = client.state->reply_mode != ReplyMode::on;
         const uint64_t number = client.cluster.routed_reply =
             client.replies->push_pending({}, 0, 0, is_muted);
-        account_routed(client, spec, words_of(client.worker, command));
+        account_routed(client, command);
         std::string trace;
         result.trace.contents.encode(trace);
         account_trace(client, number, trace);

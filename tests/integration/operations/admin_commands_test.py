@@ -245,14 +245,14 @@ class OnACluster(unittest.TestCase):
         self.assertEqual(sorted((slot, as_map(row)["key-count"]) for slot, row in rows),
                          [(slot, expected[slot]) for slot in range(16384)])
 
-    def test_a_forwarded_command_counts_once_where_it_runs(self):
+    def test_a_forwarded_command_is_charged_once_where_it_runs(self):
         def on_far(*words):
             return self.client.call("TORC.ON", self.far.id(), *words)
         self.client.call("HOTKEYS", "START", "METRICS", 1, "NET")
         on_far("HOTKEYS", "START", "METRICS", 1, "NET", "COUNT", 1)
         self.far.call("CONFIG", "RESETSTAT")
         self.client.call("SET", self.key, "v" * 2**20)
-        [[_, _, size, words, _, _]] = on_far("COMMANDLOG", "GET", -1, "large-request")
+        [[_, _, size, words, _, _]] = self.client.call("COMMANDLOG", "GET", 1, "large-request")
         self.assertEqual(words[:2], [b"SET", self.key.encode()])
         [report] = on_far("HOTKEYS", "GET")
         self.assertEqual(as_map(report)["by-net-bytes"], [self.key.encode(), size + len("+OK\r\n")])

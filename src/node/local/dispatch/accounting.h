@@ -90,14 +90,26 @@ inline void note_latency_spike(WorkerCore& worker, const CommandSpec& spec, int6
         trace.contents.add(TraceRecord::Kind::slow, 0, ns, ShownWords(spec, args));
 }
 
+/// Adds a command of a transaction to the trace, if its request or reply is large.
+inline void trace_sizes(RoutedTrace& trace, const UsageStats& usage, const MeasuredCommand& command) {
+    for (const auto& [part, kind] : {std::pair(MeasuredPart::request, TraceRecord::Kind::large_request),
+                                     std::pair(MeasuredPart::reply, TraceRecord::Kind::large_reply)})
+        if (const size_t bytes = command.bytes_of(part); usage.is_large(command.spec, part, bytes))
+            trace.contents.add(kind, bytes, 0, ShownWords(command.spec, command.args));
+}
+
 /// Records a command for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS. A script stands for the commands that it
-/// runs.
+/// runs. The client's node has the logs, and a key's coordinator has its statistics.
 [[gnu::noinline]] inline void note_usage(WorkerCore& worker, const ClientCore& client,
-                                         const MeasuredCommand& command) {
+                                         const MeasuredCommand& command, bool is_inner) {
     if (ScriptScope::is_open()) return;
     UsageStats& usage = *worker.node.usage;
-    usage.record_sizes(command, *client.state, worker.now_ms);
-    if (!usage.wants_keys()) return;
+    if (client.trace == nullptr)
+        usage.record_sizes(command, *client.state, worker.now_ms);
+    else if (is_inner)
+        trace_sizes(*client.trace, usage, command);
+    // The keys of a cross-shard transaction are charged for its steps instead (StepServer).
+    if (!usage.wants_keys() || worker.workspace_run != nullptr) return;
     thread_local std::vector<KeyPosition> positions;
     thread_local std::vector<UsedKey> keys;
     positions.clear();
@@ -146,7 +158,7 @@ inline void note_latency_spike(WorkerCore& worker, const CommandSpec& spec, int6
         note_if_slow(worker, client, spec, args, us);
     const size_t reply_bytes = client.reply.position() - reply_mark;
     if (__builtin_expect(std::max(request_bound, reply_bytes) >= worker.node.usage->min_bytes(), 0))
-        note_usage(worker, client, {spec, args, ns, request_size(args), reply_bytes});
+        note_usage(worker, client, {spec, args, ns, request_size(args), reply_bytes}, timing.is_inner);
     return end;
 }
 

@@ -348,7 +348,7 @@ void ClientCore::finish_key_wait() {
     output.append(wait->reply);
     if (wait->reply.size() >= worker.node.usage->min_bytes()) {
         const std::vector<std::string_view> args(wait->words.begin(), wait->words.end());
-        note_usage(worker, *this, {*wait->spec, args, 0, 0, wait->reply.size()});
+        note_usage(worker, *this, {*wait->spec, args, 0, 0, wait->reply.size()}, false);
     }
     if (wait->reply.starts_with('-')) count_late_error(*this, *wait->spec, std::string_view(wait->reply).substr(1));
     seen_lsn = std::max(seen_lsn, wait->lsn);

@@ -533,7 +533,7 @@ std::optional<Outcome> route(WorkerCore& worker, ClientCore& client, const Prepa
             return std::nullopt;
         case Routed::elsewhere:
         case Routed::answered:
-            if (client.feeder == nullptr) account_routed(client, *command.spec, words_of(worker, command));
+            if (client.feeder == nullptr) account_routed(client, command);
             break;
         case Routed::wait:
             return client.cluster.command.transaction != nullptr ? resume_cross_shard(worker, client, command) : Outcome::again;

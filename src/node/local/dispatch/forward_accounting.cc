@@ -56,6 +56,11 @@ void enter(WorkerCore& worker, ClientState& client, const TraceRecord& record) {
             if (const auto us = static_cast<int64_t>(record.ns / 1000); is_for_slow_log(worker, us))
                 add_to_slow_log(worker, client, {record.words.begin(), record.words.end()}, us);
             return;
+        case Kind::large_request:
+        case Kind::large_reply:
+            return node.usage->record_size(
+                record.kind == Kind::large_request ? MeasuredPart::request : MeasuredPart::reply,
+                record.number, {record.words.begin(), record.words.end()}, client, worker.now_ms);
         case Kind::denial:
             if (record.number > static_cast<uint64_t>(Denial::Reason::channel)) return;
             return note_denial(
@@ -95,12 +100,16 @@ TraceRoute trace_route_of(const ClientCore& client) {
     return route;
 }
 
-void account_routed(ClientCore& client, const CommandSpec& spec, Args args) {
+void account_routed(ClientCore& client, const Prepared& command) {
     WorkerCore& worker = client.worker;
+    const CommandSpec& spec = *command.spec;
+    const Args args = words_of(worker, command);
     const bool is_pending = client.replies->attach(
         client.cluster.routed_reply, std::make_unique<ForwardedCommand>(spec, ShownWords(spec, args)));
     if (client.waits_until) return;  // it was counted when it began to wait on this node
     count_processed(worker, client);
+    if (UsageStats& usage = *worker.node.usage; __builtin_expect(command.end >= usage.min_bytes(), 0))
+        usage.record_sizes({spec, args, 0, request_size(args), 0}, *client.state, worker.now_ms);
     if (!is_pending || forward_accounting_cc::is_counted_early(spec)) worker.stats.called(spec, 0, false);
     if (is_pending && spec.spread == Spread::wait) client.state->block_status.block();
     if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
@@ -171,6 +180,10 @@ void account_reply(ClientCore& client, const ForwardedCommand& command, std::str
     if (is_for_slow_log(worker, us) && (spec.flags & kSkipSlowlog) == 0)
         add_to_slow_log(worker, *client.state, command.words.strings(), us);
     note_latency_spike(worker, spec, us);
+    if (UsageStats& usage = *worker.node.usage;
+        reply.size() >= usage.min_bytes() && usage.is_large(spec, MeasuredPart::reply, reply.size()))
+        usage.record_size(MeasuredPart::reply, reply.size(), command.words.strings(), *client.state,
+                          worker.now_ms);
     if ((spec.flags & kMonitorAfter) == 0 || !client.cluster.awaits_trace) return;
     const std::vector<std::string> words = command.words.strings();
     show_to_monitors(worker, client, spec, std::vector<std::string_view>(words.begin(), words.end()));

@@ -17,7 +17,7 @@ namespace torc {
 /// The route for the traces of the command that is being routed.
 TraceRoute trace_route_of(const ClientCore& client);
 /// Counts a client's command that the router has forwarded or answered.
-void account_routed(ClientCore& client, const CommandSpec& spec, Args args);
+void account_routed(ClientCore& client, const Prepared& command);
 /// Enters a trace of the command that has this reply number. Ignores a malformed trace.
 void account_trace(ClientCore& client, uint64_t number, std::string_view bytes);
 
