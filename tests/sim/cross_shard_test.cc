@@ -304,6 +304,27 @@ TEST_P(CrossShard, ALevelSwitchWaitsForATransaction) {
 INSTANTIATE_TEST_SUITE_P(Leaderless, CrossShard, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Linearizable, CrossShard, testing::Values(true));
 
+/// Only a linearizable lock outlasts the failure of its primary shard.
+using LastingLock = CrossShard;
+
+TEST_P(LastingLock, TwoBriefFailuresOfAWaitingTransactionAreNoOutage) {
+    const std::string other = std::ranges::min(keys_of({2, 4}, 20), {}, key_slot);
+    begin_move(3);
+    for (const unsigned machine : {0U, 1U, 3U}) cluster_.crash(machine);
+    const Connection client = connect(4);
+    write(client, {fmt::format("LMOVE {} {} LEFT LEFT", y_, other)});
+    for (const int64_t wait_us : {kS, 9 * kS}) {
+        cluster_.run_for(wait_us);
+        cluster_.freeze(4);
+        cluster_.run_for(5 * kS / 2);  // longer than a step may take
+        cluster_.thaw(4);
+    }
+    for (const unsigned machine : {0U, 1U, 3U}) ASSERT_TRUE(cluster_.start(machine));
+    EXPECT_EQ(read(client, 15 * kS), bulk("job"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Linearizable, LastingLock, testing::Values(true));
+
 class GrownRing : public LeaderClientsFixture {
   protected:
     GrownRing() : LeaderClientsFixture({.threads = 2, .directives = {"--cluster-coordinators", "one"}}, 4) {}

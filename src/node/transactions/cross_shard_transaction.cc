@@ -285,6 +285,7 @@ std::string CrossShardTransaction::refusal_of(Args args, const CommitRecord& rec
 }
 
 void CrossShardTransaction::commit(CommitRecord record) {
+    forget_earlier_errors();
     note_last_write(client_, record, try_.is_linearizable.value_or(false));
     enter(Phase::awaiting_steps);
     const auto then = while_alive([this](CommitOutcome outcome) { on_commit(outcome); });
@@ -320,9 +321,15 @@ void CrossShardTransaction::on_failure(TransactionAttempt::Failure failure) {
 
 void CrossShardTransaction::retry_after_conflict() {
     if (port_->now_ms() - began_ms_ > kMaxConflictMs) return refuse(kTooManyConflicts);
+    forget_earlier_errors();
     ++parts_.peers.cluster.transactions->counters.retries;
     if (lock_free_tries_ != 0) --lock_free_tries_;
     enter(Phase::starting);
+}
+
+/// The shards answer again, so two brief errors around a long wait for a lock must not count as one outage.
+void CrossShardTransaction::forget_earlier_errors() {
+    if (port_->now_ms() - began_ms_ <= kMaxConflictMs) failing_since_ms_.reset();
 }
 
 void CrossShardTransaction::retry_after_error(std::string_view error) {

@@ -71,6 +71,7 @@ class CrossShardTransaction final : public CrossShardCommand,
 
     void on_failure(TransactionAttempt::Failure failure);
     void retry_after_conflict();
+    void forget_earlier_errors();
     void retry_after_error(std::string_view error);
     void finish_with(std::string_view reply);
     void refuse(std::string_view error);
