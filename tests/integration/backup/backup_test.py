@@ -262,7 +262,7 @@ class SingleServer(BackupCase):
         self.assertEqual(set(map(os.path.exists, pinned)), {True})
         wait_for("the pins expire", lambda: not any(map(os.path.exists, pinned)))
         self.assertEqual(figure(node, "backup_leases"), 0)
-        self.assertIn("log-retention-size allows", said(node))
+        wait_for("the warning is logged", lambda: "log-retention-size allows" in said(node))
 
     def test_a_restore_into_the_source_writes_more_than_the_log_retains(self):
         node = self.node(*RETAINING, "--log-retention-size", "4mb")
@@ -302,7 +302,7 @@ class SingleServer(BackupCase):
 
     def test_a_server_without_a_log_logs_while_it_is_copied(self):
         node = self.node("--appendonly", "no", "--save", "", "--log-retention", "1h")
-        self.assertIn("log-retention has no effect", said(node))
+        wait_for("the warning is logged", lambda: "log-retention has no effect" in said(node))
         pairs = self.fill(node, 500)
         self.assertIn("has its log off", self.copy(node))
         wait_for("the log is off", lambda: "the log is off again" in said(node))
