@@ -9,7 +9,7 @@
 //   % send GET k                  send a command, read nothing
 //   % repeat 1000 INCR k          send it so many times, read nothing
 //   % reply [digits]              read and compare one more reply (a push, or one of a pipeline)
-//   % replies 1000                read and compare so many
+//   % replies 1000                read and compare so many; with [unordered], in any order
 //   % closed                      both servers must have closed the connection
 //   % wait :0 EXISTS k            ask each server until its reply reads so
 //   % blocked 2                   wait until so many clients are blocked on each server

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 #include <thread>
 
@@ -116,10 +117,18 @@ std::vector<Duel::Replies> Duel::run(const Step& step, Pair& pair) {
             for (auto& connection : pair) connection->send(bytes);
             break;
         }
-        case Step::Kind::replies:
-            for (int i = 0; i < step.count; ++i)
-                out.push_back({pair[0]->read(timeout_), pair[1]->read(timeout_)});
+        case Step::Kind::replies: {
+            std::vector<Reply> reference, tested;
+            for (int i = 0; i < step.count; ++i) {
+                reference.push_back(pair[0]->read(timeout_));
+                tested.push_back(pair[1]->read(timeout_));
+            }
+            if (step.comparison.unordered)
+                for (auto* const replies : {&reference, &tested}) std::ranges::sort(*replies, {}, to_text);
+            for (size_t i = 0; i < reference.size(); ++i)
+                out.push_back({std::move(reference[i]), std::move(tested[i])});
             break;
+        }
         case Step::Kind::closed:
             // A reference that stays open makes the case itself wrong, so it must not look equal.
             for (auto& connection : pair) {
