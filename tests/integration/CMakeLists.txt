@@ -224,8 +224,9 @@ torc_test(FULL NAME compat.node_consumers_sharded LABELS compat TIMEOUT 600 COMM
 set(applications ${python} ${here}/clients/applications_test.py ${server})
 torc_test(NAME compat.applications LABELS compat TIMEOUT 300 COMMAND ${applications})
 torc_test(FULL NAME compat.applications_longer LABELS compat TIMEOUT 900 COMMAND ${applications} --rounds 4)
+# These allow no error, and a node that other tests keep from running for 300 ms would cause one.
 foreach(ring sharded growing)
-  torc_test(FULL NAME compat.applications_${ring} LABELS compat TIMEOUT 900 COMMAND ${applications} --ring ${ring})
+  torc_test(SERIAL FULL NAME compat.applications_${ring} LABELS compat TIMEOUT 900 COMMAND ${applications} --ring ${ring})
 endforeach()
 set(cluster_clients ${python} ${here}/clients/cluster_clients_test.py ${server})
 torc_test(NAME compat.cluster LABELS compat TIMEOUT 300 COMMAND ${cluster_clients} -k ioredis -k handshakes -k redis_cli)
