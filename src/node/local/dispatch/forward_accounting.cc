@@ -8,6 +8,7 @@
 
 #include "commands/acl/access_rules.h"
 #include "node/local/dispatch/accounting.h"
+#include "node/local/dispatch/dispatch.h"
 #include "node/local/dispatch/gates.h"
 
 namespace torc {
