@@ -71,10 +71,14 @@ void UsageStats::record_size(MeasuredPart part, size_t bytes, std::vector<std::s
 }
 
 void UsageStats::record_sizes(const MeasuredCommand& command, const ClientState& client, int64_t now_ms) {
-    for (const MeasuredPart part : {MeasuredPart::request, MeasuredPart::reply})
-        if (const size_t bytes = command.bytes_of(part); is_large(command.spec, part, bytes))
-            record_size(part, bytes, ShortenedWords(ShownWords(command.spec, command.args)).strings(), client,
-                        now_ms);
+    if ((command.spec.flags & kSkipSlowlog) != 0) return;
+    const auto add_if_large = [&](SizeLog& log, size_t bytes) {
+        if (!log.takes(bytes)) return;
+        log.entries.add(ShownWords(command.spec, command.args), static_cast<int64_t>(bytes), now_ms / 1000,
+                        client.address, client.name, log.max_length.load());
+    };
+    add_if_large(requests_, command.request_bytes);
+    add_if_large(replies_, command.reply_bytes);
 }
 
 void UsageStats::record_keys(unsigned thread, const MeasuredCommand& command, std::span<const UsedKey> keys) {
