@@ -116,7 +116,7 @@ class FiveNodes(EndingTestCase):
         client.send([command])
         wait_for("the client blocks", lambda: self.total("blocked_clients") > blocked)
 
-    def compare_with_one_server(self, rounds):
+    def compare_with_one_server(self, rounds, transactions_above=200):
         single = self.enterContext(self.enterContext(Node(SERVER, self.root, "single")).client())
         rng = random.Random(1)
 
@@ -135,13 +135,14 @@ class FiveNodes(EndingTestCase):
                 name, *rest = read.split()
                 compare([("SELECT", db), (name, letter + number, *rest), ("SELECT", 0)],
                         (lambda replies: sorted(replies[1])) if letter in "HS" else comparable)
-        self.assertGreater(self.total("transactions_completed"), 150)  # one round has about 190
+        self.assertGreater(self.total("transactions_completed"), transactions_above)
 
 
 class MovingKeys(FiveNodes):
     def test_random_commands_do_what_they_do_on_one_server(self):
         with changing_rules(self.cluster.nodes[0], [f"{letter}*" for letter in READS]) as changes:
-            self.compare_with_one_server(itertools.takewhile(lambda _: len(changes) < 8, range(300)))
+            # Under TSan there may be only one round, which has about 190 transactions.
+            self.compare_with_one_server(itertools.takewhile(lambda _: len(changes) < 8, range(300)), 150)
         self.assertGreater(self.total("colocation_moved_keys"), 50)
 
 
