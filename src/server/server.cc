@@ -127,7 +127,7 @@ Server::~Server() = default;
 Result<void> Server::open() {
     log_notice("Torc {} starting: pid {}, {} I/O threads, configuration {}", kTorcVersion, ::getpid(),
                config_.live.io_threads.load(),
-               config_.file_path().empty() ? "built in (no file given)" : config_.file_path());
+               config_.file_path().empty() ? "without a file" : config_.file_path());
     for (const std::string& remark : config_remarks(config_)) log_warning("{}", remark);
     std::signal(SIGPIPE, SIG_IGN);
     for (const int signal : {SIGTERM, SIGINT, SIGHUP}) signals_.add(signal);

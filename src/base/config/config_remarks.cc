@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
+
 #include "base/config/directive.h"
 
 namespace torc {
@@ -12,6 +14,11 @@ std::vector<std::string> config_remarks(const Config& config) {
         if (directive.is_without_effect && config.text(directive.name) != directive.default_text)
             idle.push_back(directive.name);
     std::vector<std::string> remarks;
+    // Redis starts on a directory too. Docker mounts one where the host's file is missing.
+    if (std::error_code ignored; std::filesystem::is_directory(config.file_path(), ignored))
+        remarks.push_back(
+            fmt::format("The configuration file {} is a directory, so NO directive was read from it",
+                        config.file_path()));
     if (!idle.empty())
         remarks.push_back(fmt::format("These directives have no effect in Torc: {}", fmt::join(idle, ", ")));
     if (config.text("min-replicas-to-write") != "0" && config.text("min-replicas-max-lag") != "0")

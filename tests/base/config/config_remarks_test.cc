@@ -17,5 +17,11 @@ TEST(ConfigRemarks, NameWhatIsTakenOfRedis8AndDoneOtherwise) {
     EXPECT_THAT(config_remarks(config), ElementsAre(HasSubstr("never published")));
 }
 
+TEST(ConfigRemarks, WarnOfADirectoryInPlaceOfTheFile) {
+    Config config;
+    ASSERT_TRUE(config.load({"/"}));
+    EXPECT_THAT(config_remarks(config), ElementsAre(HasSubstr("/ is a directory")));
+}
+
 }  // namespace
 }  // namespace torc
