@@ -23,6 +23,8 @@ x-node: &node
       exec torc-server --dir /data - <<END
       requirepass "$$(escaped "$$REDISCLI_AUTH")"
       cluster-enabled yes
+      # A node that has lost its volume takes its old place by this name, also at a new address.
+      cluster-announce-hostname $$HOSTNAME
       cluster-secret "$$(escaped "$$CLUSTER_SECRET")"
       cluster-seeds torc-1:16379,torc-2:16379,torc-3:16379
       END
@@ -34,14 +36,17 @@ x-node: &node
 services:
   torc-1:
     <<: *node
+    hostname: torc-1
     ports: ["127.0.0.1:6379:6379"]
     volumes: ["data-1:/data"]
   torc-2:
     <<: *node
+    hostname: torc-2
     ports: ["127.0.0.1:6380:6379"]
     volumes: ["data-2:/data"]
   torc-3:
     <<: *node
+    hostname: torc-3
     ports: ["127.0.0.1:6381:6379"]
     volumes: ["data-3:/data"]
 

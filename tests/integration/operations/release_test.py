@@ -153,16 +153,16 @@ class Release(unittest.TestCase):
         container = self.start({"entrypoint": pod["command"], "command": pod["args"], "environment": variables},
                                place=place)
         container.wait_until_passes("redis-cli", "-e", "TORC.RING", "CREATE", "FORCE")
-        container.execute("bash", "-c", "hash awk getent grep sed seq sort timeout")  # for the chart's Jobs
+        container.execute("bash", "-c", "hash awk getent grep sed seq sleep sort timeout touch")  # for ring.sh
+        container.execute("test", "-s", "/usr/lib/ssl/cert.pem")
         container.execute(*pod["lifecycle"]["preStop"]["exec"]["command"])
         self.assertEqual(container.stop(), 0)
 
     def test_compose_founds_one_cluster_which_survives_new_addresses_and_a_lost_volume(self) -> None:
         services = interpolate(yaml.safe_load(source("conf/compose.yaml"))["services"])
         for starts in (1, 2, 3):
-            if starts < 3:
-                places = {name: self.network.place() for name in services}
-            else:
+            places = {name: self.network.place() for name in services}
+            if starts == 3:
                 shutil.rmtree(self.folder / "torc-1")
             self.hosts.write_text("".join(f"{place.host} {name}\n" for name, place in places.items()))
             nodes = {name: self.start(service, name, places[name]) for name, service in services.items()}
