@@ -60,7 +60,10 @@ spec:
     matchLabels: {app: torc}
   template:
     metadata:
-      labels: {app: torc, app.kubernetes.io/name: torc, app.kubernetes.io/instance: "torc"}
+      labels:
+        app: torc
+        app.kubernetes.io/instance: torc
+        app.kubernetes.io/name: torc
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -6,7 +6,7 @@ replicas: 3
 image:
   # Build the image from conf/Containerfile, and push it to a registry of yours.
   repository: torc
-  # Empty means the chart's appVersion.
+  # Empty means the chart's appVersion. TAG@sha256:DIGEST pins the image.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -31,7 +31,8 @@ cluster:
   zonesAsRacks: false
 
 sentinel:
-  # Answer as Redis Sentinel on port 26379, with the same password as for the data.
+  # Answer as Redis Sentinel on port 26379, with the same password as for the data. With more pods than
+  # cluster.replicationFactor, this needs cluster.shardKeys: false.
   enabled: false
   masterName: mymaster
 
@@ -72,9 +73,10 @@ serviceMonitor:
 spread:
   zones: ScheduleAnyway
   machines: ScheduleAnyway
-podAnnotations: {}
 
-# The rest applies to the pods of the Jobs too.
+# These apply to all pods: the nodes, and those that change the ring or make backups.
+podLabels: {}
+podAnnotations: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
@@ -86,6 +88,8 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
+
+# For each pod that is not a node.
 jobResources:
   requests:
     cpu: 100m

@@ -18,7 +18,8 @@ from harness.wait import wait_for
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 PROGRAMS = [SOURCE / "build/oracles" / package / "bin" for package in ("etcd", "kubernetes-server", "kubernetes-helm")]
-CONTROLLERS = "statefulset,job,garbagecollector,serviceaccount,endpointslice,disruption,pvc-protection"
+CONTROLLERS = ",".join(("statefulset", "deployment", "replicaset", "job", "garbagecollector", "serviceaccount",
+                        "endpointslice", "disruption", "pvc-protection"))
 CORE = "/api/v1/namespaces/default"
 
 

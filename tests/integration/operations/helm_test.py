@@ -26,7 +26,7 @@ from pod_runner import PodRunner, http_get
 SERVER = TOOL = None
 CHART, MANIFEST = SOURCE / "packaging/helm/torc", SOURCE / "conf/kubernetes.yaml"
 PATIENCE_SECONDS = 240
-WAIT = ("--wait", "--wait-for-jobs", f"--timeout={PATIENCE_SECONDS}s")
+WAIT = ("--wait", f"--timeout={PATIENCE_SECONDS}s")
 TLS = ("--tls", "--cacert", "/tls/ca.crt", "--cert", "/tls/tls.crt", "--key", "/tls/tls.key")
 BACKUP_CLAIM = """
 apiVersion: v1
@@ -131,8 +131,12 @@ class Site:
             wrong = {key: value for key, value in zip(self.written, values) if value != self.written[key]}
             assert not wrong, f"torc-{number} has {wrong}"
 
-    def job_log(self, step):
-        return "".join(pod.log.read_text() for pod in list(self.runner.pods.values()) if step in pod.name)
+    def uninstall(self):
+        self.helm("uninstall", "torc")
+        eventually("the pods are gone", lambda: not self.runner.pods)
+
+    def settle_log(self):
+        return "".join(pod.log.read_text() for pod in list(self.runner.pods.values()) if "settle" in pod.name)
 
 
 def on_site(ipv6=False):
@@ -170,8 +174,10 @@ class Chart(unittest.TestCase):
     @on_site()
     def test_wrong_values_are_refused(self, site):
         site.helm("lint", "--strict", CHART)
-        for values, message in (("replicas=2", "/replicas"), ("replicas=0", "/replicas"), ("replica=3", "'replica'"),
-                                ("image.tag=latest", "/image/tag"), ("resources.limits.memory=null", "memory"),
+        for values, message in (("replicas=2", "at least 3"), ("replicas=0", "/replicas"), ("replica=3", "'replica'"),
+                                ("image.tag=latest", "name a version"), ("resources.limits.memory=null", "memory"),
+                                ("resources.limits.memory=109Mi", "110Mi"), ("resources.limits.memory=4GB", "a unit"),
+                                ("tls.requireClientCertificates=true", "needs tls.secret"),
                                 ("backup.keep=week", "/backup/keep"), ("cluster.replicationFactor=5", "at least"),
                                 ("sentinel.enabled=true,replicas=4", "one primary")):
             with self.subTest(values), self.assertRaisesRegex(AssertionError, message):
@@ -181,8 +187,10 @@ class Chart(unittest.TestCase):
     def test_a_single_server(self, site):
         site.deploy("replicas=1", "resources.limits.memory=130Mi", "config=dbfilename $$(POD_IP)`x`\nio-threads 1",
                     "sentinel.enabled=true", "nodeSelector.disk=ssd", "image.pullSecrets={pull}",
-                    "spread.machines=DoNotSchedule", "storage.className=fast")
+                    "spread.machines=DoNotSchedule", "storage.className=fast", "podLabels.team=shop",
+                    "podLabels.app=ignored", "enabled=true")
         self.assertEqual(site.pod(0).spec["nodeSelector"], {"disk": "ssd"})
+        self.assertEqual(site.kubectl("get", "pods", "-l=team=shop,app=torc", "-o=name"), "pod/torc-0\n")
         self.assertEqual(as_map(site.call(0, "CONFIG", "GET", "maxmemory", "dbfilename", "io-threads")),
                          {"maxmemory": b"%d" % (80 << 20), "dbfilename": b"$$(POD_IP)`x`", "io-threads": b"1"})
         site.call(0, "SET", "kept", "yes")
@@ -191,6 +199,20 @@ class Chart(unittest.TestCase):
         self.assertEqual(site.call(0, "GET", "kept"), b"yes")
         with self.assertRaisesRegex(AssertionError, "between one server and a cluster"):
             site.deploy("replicas=3")
+
+    @on_site()
+    def test_a_single_server_becomes_a_cluster(self, site):
+        site.deploy("replicas=1")
+        site.write(500)
+        checked(site.pipeline(0, [("SELECT", "3"), ("RPUSH", "list", *range(5000)), ("EXPIRE", "list", 9000)]))
+        site.uninstall()
+        site.deploy("replicas=3")
+        site.check_cluster(3)
+        site.runner.held = {"torc-0"}
+        site.kubectl("delete", "pod", "torc-0")
+        _, length, seconds = site.pipeline(2, [("SELECT", "3"), ("LLEN", "list"), ("TTL", "list")])
+        self.assertEqual(length, 5000)
+        self.assertGreater(seconds, 8000)
 
     @on_site()
     def test_scaling(self, site):
@@ -245,26 +267,22 @@ class Chart(unittest.TestCase):
         site.deploy("replicas=4")
         site.write(100)
         founded = site.ring()["cluster-id"]
-
-        def uninstall():
-            site.helm("uninstall", "torc")
-            eventually("the pods are gone", lambda: not site.runner.pods)
-        uninstall()
+        site.uninstall()
         site.deploy("replicas=4")
         site.check_cluster(4)
         self.assertEqual(site.ring()["cluster-id"], founded)
 
         # All seeds are up and empty, so the nodes themselves would accept TORC.RING CREATE.
-        uninstall()
+        site.uninstall()
         site.kubectl("delete", "pvc", "data-torc-0", "data-torc-1", "data-torc-2")
         site.runner.held = {"torc-3"}
         site.deploy("replicas=4", options=())
         eventually("the seeds meet", lambda: str(site.pipeline(0, [("TORC.MEMBERS",)])).count("alive") == 3)
-        tries = site.job_log("settle").count("torc-3")
-        eventually("the Job tries again", lambda: site.job_log("settle").count("torc-3") >= tries + 3)
+        tries = site.settle_log().count("torc-3")
+        eventually("the script tries again", lambda: site.settle_log().count("torc-3") >= tries + 3)
         self.assertEqual([int(site.ring(number)["cluster-id"], 16) for number in range(3)], [0] * 3)
         site.runner.held = set()
-        eventually("the Job finds the cluster", lambda: "to join" in site.job_log("settle"))
+        eventually("the script finds the cluster", lambda: "to join" in site.settle_log())
         self.assertEqual(site.ring(3)["cluster-id"], founded)
 
     @on_site()
@@ -279,6 +297,44 @@ class Chart(unittest.TestCase):
         site.runner.held = set()
         site.deploy("replicas=3")
         site.check_cluster(3)
+
+    @on_site()
+    def test_the_values_of_a_failed_upgrade_have_no_later_effect(self, site):
+        site.deploy()
+        site.runner.held = {"torc-3"}
+        with self.assertRaisesRegex(AssertionError, "UPGRADE FAILED"):
+            site.deploy("replicas=4", options=["--wait", "--timeout=15s"])
+        eventually("the script waits", lambda: "torc-3" in site.settle_log())
+        site.deploy("replicas=3", "cluster.shardKeys=false")
+        self.assertNotIn("torc-3", site.settle_log())
+        site.runner.held = set()
+        site.deploy("replicas=4")
+        site.check_cluster(4)
+        self.assertEqual(site.holders(), 3)
+        site.uninstall()
+
+    @on_site()
+    def test_an_upgrade_after_kubectl_scale(self, site):
+        site.deploy("replicas=4")
+        site.write(100)
+        for replicas in (3, 4):
+            site.kubectl("scale", "statefulset", "torc", f"--replicas={replicas}")
+        site.check_cluster(4)
+        site.deploy("replicas=3", options=[*WAIT, "--force-conflicts"])
+        site.check_cluster(3)
+
+    @on_site()
+    def test_rendered_files_grow_a_cluster_to_an_earlier_size(self, site):
+        def render(replicas, *options):
+            return site.helm("template", "torc", CHART, f"--set=existingSecret=torc,replicas={replicas}", *options)
+        site.kubectl("create", "secret", "generic", "torc", "--from-literal=password=a",
+                     "--from-literal=cluster-secret=b")
+        for replicas in (4, 3, 4):
+            site.kubectl("apply", "-f", "-", stdin=render(replicas, "--show-only=templates/prepare.yaml"))
+            site.kubectl("wait", "job/torc-prepare", "--for=condition=Complete", f"--timeout={PATIENCE_SECONDS}s")
+            site.kubectl("delete", "job/torc-prepare")
+            site.kubectl("apply", "-f", "-", stdin=render(replicas, "--no-hooks"))
+            site.check_cluster(replicas)
 
     @on_site()
     def test_spares_get_keys_only_when_asked(self, site):
@@ -317,7 +373,11 @@ class Chart(unittest.TestCase):
         with self.assertRaises(AssertionError):
             site.pod(0).execute("redis-cli", "--tls", "--cacert", "/tls/ca.crt", "PING")
         self.check_metrics(site)
-        self.check_backup(site, b"greeting")
+        self.run_backup_job(site, "backup")
+        self.assertEqual(ask("torc", "DEL", "greeting"), "1")
+        self.run_backup_job(site, "restore", command=["torc", "restore", "/backup/torc"],
+                            args=["--to", "torc:6379", *TLS])
+        self.assertEqual(ask("torc", "GET", "greeting"), "hello")
 
     def check_metrics(self, site):
         monitor = json.loads(site.kubectl("get", "servicemonitor", "torc", "-o=json"))["spec"]
@@ -332,11 +392,12 @@ class Chart(unittest.TestCase):
             self.assertIsNone(http_get(*target, scrape["path"]))
             self.assertIn("# TYPE", http_get(*target, scrape["path"], {"Authorization": b"Basic " + login}))
 
-    def check_backup(self, site, key):
-        site.kubectl("create", "job", "backup", "--from=cronjob/torc-backup")
-        site.kubectl("wait", "job/backup", "--for=condition=Complete", f"--timeout={PATIENCE_SECONDS}s")
-        site.api.run(TOOL, "restore", site.runner.volume("backups") / "torc", "--to", site.root / "restored.rdb")
-        self.assertIn(key, (site.root / "restored.rdb").read_bytes())
+    def run_backup_job(self, site, name, **changes):
+        job = json.loads(site.kubectl("create", "job", name, "--from=cronjob/torc-backup", "--dry-run=client",
+                                      "-o=json"))
+        job["spec"]["template"]["spec"]["containers"][0] |= changes
+        site.kubectl("create", "-f", "-", stdin=json.dumps(job))
+        site.kubectl("wait", f"job/{name}", "--for=condition=Complete", f"--timeout={PATIENCE_SECONDS}s")
 
 
 if __name__ == "__main__":

@@ -44,7 +44,7 @@ class Pod:
         (self.container,) = self.spec["containers"]
         self.place, self.address = runner.new_place()
         self.status = self.hook = self.kill_at = None
-        self.is_signalled = False
+        self.is_signalled = self.has_started = False
         self.api.request("POST", f"{self.path}/binding", {"metadata": {"name": self.name}, "target": {"name": "node"}})
         self.variables = {"PATH": "/programs:/usr/bin:/usr/sbin", "HOSTNAME": self.name}
         for variable in self.container["env"]:
@@ -79,7 +79,10 @@ class Pod:
                 (folder / key).chmod(volume["secret"]["defaultMode"])
                 os.chown(folder / key, 0, group)
             return folder
-        folder = self.runner.volume(volume["persistentVolumeClaim"]["claimName"])
+        if "emptyDir" in volume:
+            folder = self.runner.root / f"{self.uid}-{name}"
+        else:
+            folder = self.runner.volume(volume["persistentVolumeClaim"]["claimName"])
         folder.mkdir(exist_ok=True)
         os.chown(folder, 0, group)
         folder.chmod(0o2775)
@@ -115,6 +118,9 @@ class Pod:
     def _passes(self, probe):
         if probe not in self.container:
             return True
+        if "exec" in self.container[probe]:
+            self.has_started = self.has_started or self._start(self.container[probe]["exec"]["command"]).wait() == 0
+            return self.has_started
         request = self.container[probe]["httpGet"]
         port = next(port["containerPort"] for port in self.container["ports"] if port["name"] == request["port"])
         return http_get(self.address, port, request["path"]) is not None

@@ -2,7 +2,7 @@
 # Brings the ring in line with the chart's values. It talks only to the nodes, and every step is safe to repeat.
 #
 #   ring.sh prepare [TLS_OPTION...]   before Helm changes the StatefulSet: drains the pods that will be removed
-#   ring.sh settle [TLS_OPTION...]    while the pods start: founds the cluster, and waits until all have joined
+#   ring.sh settle [TLS_OPTION...]    while the pods start: founds the cluster, waits until all have joined, and idles
 set -euo pipefail
 : "${NAME:?}" "${REPLICAS:?}" "${SHARD_KEYS:?}" "${CLUSTER_COMMAND_PORT:?}"
 step=$1
@@ -84,6 +84,9 @@ settle() {
     for pod in "${pods[@]}"; do repeat "Waiting for $NAME-$pod to join" join_pod "$pod"; done
     for pod in "${pods[@]}"; do repeat "Making $NAME-$pod forget removed pods" forget_removed_pods "$pod"; done
     [ "$SHARD_KEYS" = false ] || repeat "Giving any spares a share of the keys" shard_over_spares
+    echo "The ring matches the chart's values"
+    touch /tmp/settled
+    exec sleep infinity
 }
 
 first_member() {

@@ -54,6 +54,15 @@ bus: 16379
     secretKeyRef: {name: {{ include "torc.secret" . }}, key: password}
 {{- end }}
 
+{{/* The argument is a list of the chart's context and the chart's own labels for this pod. */}}
+{{- define "torc.podMetadata" -}}
+{{- $values := (first .).Values -}}
+labels: {{- merge (last .) $values.podLabels | toYaml | nindent 2 }}
+{{- with $values.podAnnotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
 {{/* What all pods have in common. */}}
 {{- define "torc.pod" -}}
 automountServiceAccountToken: false

@@ -11,8 +11,7 @@ spec:
   jobTemplate:
     spec:
       template:
-        metadata:
-          labels: {app: {{ $name }}-backup}
+        metadata: {{- include "torc.podMetadata" (list . (dict "app" (print $name "-backup"))) | nindent 10 }}
         spec:
           {{- include "torc.pod" . | nindent 10 }}
           restartPolicy: Never
@@ -21,7 +20,10 @@ spec:
               {{- include "torc.container" . | nindent 14 }}
               command: [torc, backup, /backup/{{ $name }}]
               args: [--from, "{{ $name }}:6379", --keep, {{ .Values.backup.keep }}{{ include "torc.tlsOptions" . }}]
-              env: {{- include "torc.passwordVariable" . | nindent 16 }}
+              env:
+                # For the working files of a copy of this Job that runs `torc restore`.
+                - {name: TMPDIR, value: /backup}
+                {{- include "torc.passwordVariable" . | nindent 16 }}
               resources: {{- toYaml .Values.jobResources | nindent 16 }}
               volumeMounts:
                 - {name: backup, mountPath: /backup}

@@ -1,9 +1,22 @@
-{{- /* The rules that values.schema.json can't express. */}}
+{{- /* The rules that values.schema.json can't express, or only with an unclear error. */}}
 {{- $name := include "torc.name" . }}
 {{- $isCluster := not (empty (include "torc.isCluster" .)) }}
 {{- $extraPods := sub .Values.replicas .Values.cluster.replicationFactor }}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,44}$" $name) }}
 {{- fail (printf "%s can't name services and jobs: begin with a letter, and use no dots and at most 45 characters" $name) }}
+{{- end }}
+{{- if eq (int .Values.replicas) 2 }}
+{{- fail "replicas is 1 for a single server, or at least 3: of two nodes, neither could serve without the other" }}
+{{- end }}
+{{- if eq .Values.image.tag "latest" }}
+{{- fail "image.tag must name a version: with latest, a restarted pod could get another one than its peers" }}
+{{- end }}
+{{- /* Units that Kubernetes refuses or reads as thousandths, and amounts below 110Mi. */}}
+{{- if regexMatch "[Bbgm]$|^([0-9]{1,2}|10[0-9])Mi?$" (toString .Values.resources.limits.memory) }}
+{{- fail "resources.limits.memory must be at least 110Mi, with a unit such as Mi or Gi" }}
+{{- end }}
+{{- if and .Values.tls.requireClientCertificates (not .Values.tls.secret) }}
+{{- fail "tls.requireClientCertificates needs tls.secret" }}
 {{- end }}
 {{- if and $isCluster (lt $extraPods 0) }}
 {{- fail "replicas must be at least cluster.replicationFactor" }}

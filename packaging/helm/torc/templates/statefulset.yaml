@@ -12,11 +12,7 @@ spec:
   selector:
     matchLabels: {app: {{ $name }}}
   template:
-    metadata:
-      labels: {{ include "torc.labels" . }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+    metadata: {{- include "torc.podMetadata" (list . (include "torc.labels" . | fromYaml)) | nindent 6 }}
     spec:
       {{- include "torc.pod" . | nindent 6 }}
       # Allows time for a draining node to hand over its data, and for the final sync of the log.
