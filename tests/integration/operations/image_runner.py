@@ -44,7 +44,8 @@ class Container:
         user, group = image.config["User"].split(":")
         self.host = place.host
         self.enter = ["unshare", f"--root={image.root}", f"--wd={image.config['WorkingDir']}", f"--setuid={user}",
-                      f"--setgid={group}", "env", "-i", *image.config["Env"], f"HOSTNAME={service.get('hostname', 'any')}",
+                      f"--setgid={group}", "env", "-i", *image.config["Env"],
+                      f"HOSTNAME={service.get('hostname', 'any')}",
                       *(f"{name}={value}" for name, value in service.get("environment", {}).items())]
         self.process = subprocess.Popen([
             *place.prefix, "unshare", "--mount", "--pid", "--fork", "sh", "-ec", MOUNT, "sh", image.root, volume, hosts,
