@@ -47,7 +47,7 @@ endfunction()
 # torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ...)
 #   ALSO         the builds that have the test, besides release: asan, tsan, arm64. Only `scripts/test --full` makes them
 #   FULL         only `scripts/test --full` runs it, in the release build too
-#   TIMEOUT      seconds; tests with a longer one start first
+#   TIMEOUT      seconds, tripled under emulation; tests with a longer one start first
 #   SERIAL       no other test runs beside it
 function(torc_test)
   cmake_parse_arguments(ARG "SERIAL;FULL" "NAME;TIMEOUT" "LABELS;ALSO;COMMAND;ENVIRONMENT" ${ARGN})
@@ -76,6 +76,9 @@ function(torc_test)
   endforeach()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
+  endif()
+  if(TORC_TEST_BUILD STREQUAL "arm64")
+    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 3")
   endif()
   # g++'s and clang's sanitizers read their options from here; `scripts/setup full` installs the newer oracles.
   list(APPEND ARG_ENVIRONMENT "TORC_SOURCE_DIR=${CMAKE_SOURCE_DIR}" "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests"
