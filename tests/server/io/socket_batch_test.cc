@@ -105,8 +105,11 @@ class RefusedRingTest : public SocketBatchTest {};
 TEST_P(RefusedRingTest, EachByteIsSentOnceAllTheSame) {
     std::thread([this] {
         const bool is_late = GetParam();
-        ASSERT_TRUE(forbid_in_this_thread(is_late ? SYS_io_uring_enter : SYS_io_uring_setup,
-                                          is_late ? ENOSYS : EPERM));
+        // qemu-user has no filters, but refuses io_uring by itself.
+        if (SocketBatch().open_ring()) {
+            ASSERT_TRUE(forbid_in_this_thread(is_late ? SYS_io_uring_enter : SYS_io_uring_setup,
+                                              is_late ? ENOSYS : EPERM));
+        }
         SocketBatch batch;
         EXPECT_EQ(batch.open_ring().has_value(), has_ring_);
         std::string byte = "x";
