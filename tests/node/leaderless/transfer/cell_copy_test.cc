@@ -31,6 +31,16 @@ class Copies : public ClusterFixture {
         Store& store = *node->core().store;
         return store.lookup(0, make_key_ref(key, store.hash_seed())).state;
     }
+    /// The number of cold records that the index can't tell from this key's. Each may cost a read.
+    size_t candidates(std::string_view name) {
+        Store& store = *node->core().store;
+        std::vector<LogAddress> seen;
+        for (;;) {
+            const Lookup found = store.lookup_except(0, make_key_ref(name, store.hash_seed()), seen);
+            if (found.state != Lookup::State::cold) return seen.size();
+            seen.push_back(found.address);
+        }
+    }
     /// On the worker's thread, in a turn.
     template <class Do>
     auto turn_with(Do what) {
@@ -246,10 +256,12 @@ TEST_F(Copies, WhatIsReadAheadKeepsToItsBound) {
     std::string cell;
     size_t found = 0;
     for (const std::string& name : names) {
-        if (read(name, cell) != ExchangeCopy::Read::found) {
+        auto result = read(name, cell);
+        for (size_t left = candidates(name); left > 0 && result == ExchangeCopy::Read::later; --left) {
             for (int i = 0; i < 2; ++i) turn_with([&] { return copy_->fetch({}), true; }), run_blocking(0);
-            EXPECT_EQ(read(name, cell), ExchangeCopy::Read::found);
+            result = read(name, cell);
         }
+        EXPECT_EQ(result, ExchangeCopy::Read::found);
         ++found;
         if (found == 1500) break;
     }
