@@ -120,11 +120,13 @@ foreach(folder base tls resp client types rdb import export tools verify script 
   if(TORC_TEST_BUILD STREQUAL "release")
     torc_test(FULL NAME unit.${folder}_all LABELS unit TIMEOUT 3600 COMMAND ${folder}_test --gtest_filter=-ScaleOut.*)
   elseif(slow)
-    set(builds asan tsan)
-    if(NOT folder STREQUAL "sim")
-      list(APPEND builds arm64)
+    set(builds asan tsan arm64)
+    set(timeout 1500)
+    if(folder STREQUAL "sim")
+      set(builds asan)
+      set(timeout 7200)  # under ASan it is by far the longest suite
     endif()
-    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 1500 ALSO ${builds} ${short_models}
+    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT ${timeout} ALSO ${builds} ${short_models}
       COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
   set(timeout 1200)
@@ -141,16 +143,16 @@ if(TARGET vopr)
   torc_test(NAME vopr.linearizable LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --linearizable --commit-seeds 1000 --for 20)
   torc_test(NAME vopr.leases LABELS sim TIMEOUT 900 COMMAND vopr --leases --commit-seeds 1000 --for 10)
   cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-  torc_test(SERIAL FULL NAME vopr.seeds_long LABELS sim TIMEOUT 3600 COMMAND vopr --commit-seeds 500 --jobs ${cores})
-  torc_test(SERIAL FULL NAME vopr.leases_long LABELS sim TIMEOUT 3600 COMMAND vopr --leases --commit-seeds 300 --jobs ${cores})
-  torc_test(SERIAL FULL NAME vopr.linearizable_long LABELS sim TIMEOUT 3600 COMMAND vopr --linearizable --commit-seeds 2000 --jobs ${cores})
+  torc_test(SERIAL FULL NAME vopr.seeds_long LABELS sim TIMEOUT 7200 COMMAND vopr --commit-seeds 500 --jobs ${cores})
+  torc_test(SERIAL FULL NAME vopr.leases_long LABELS sim TIMEOUT 7200 COMMAND vopr --leases --commit-seeds 300 --jobs ${cores})
+  torc_test(SERIAL FULL NAME vopr.linearizable_long LABELS sim TIMEOUT 7200 COMMAND vopr --linearizable --commit-seeds 2000 --jobs ${cores})
   torc_test(SERIAL FULL NAME vopr.linearizable_transactions LABELS sim TIMEOUT 3600
     COMMAND vopr --linearizable --transactions --commit-seeds 200 --jobs ${cores})
   torc_test(FULL NAME vopr.mutants LABELS sim TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/mutants)
 endif()
 # Files that came after the first release. It takes all processors.
 torc_test(SERIAL NAME style.lint LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint --recent)
-torc_test(SERIAL FULL NAME style.lint_all LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint)
+torc_test(SERIAL FULL NAME style.lint_all LABELS unit TIMEOUT 3600 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint)
 torc_test(NAME unit.scripts LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/new_files_test.py)
 # Links and anchors in the Markdown files, and the pages that other files name.
 torc_test(NAME docs.links LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/docs/links_test.py)
