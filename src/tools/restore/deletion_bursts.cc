@@ -11,8 +11,14 @@ namespace {
 constexpr int64_t kTickMs = 100;
 constexpr int64_t kTicksPerSecond = 1000 / kTickMs;
 constexpr int64_t kMedianTicks = 60 * kTicksPerSecond, kMinMedianTicks = 10 * kTicksPerSecond;
+constexpr int64_t kLeadInTicks = 3 * kTicksPerSecond;
 constexpr uint64_t kMinHighCount = 5, kHighFactor = 4;
 constexpr size_t kExampleBytes = 100;
+
+/// The first tick that none of the bursts has counted.
+int64_t tick_after(const std::vector<DeletionBurst>& bursts) {
+    return bursts.empty() ? 0 : bursts.back().last_ms / kTickMs + 1;
+}
 
 }  // namespace
 
@@ -39,29 +45,60 @@ uint64_t DeletionBursts::median_before(int64_t tick, int64_t begin_tick, int64_t
     return *middle;
 }
 
-std::vector<DeletionBurst> DeletionBursts::find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const {
+DeletionBurst DeletionBursts::sum(int64_t begin_tick, int64_t end_tick) const {
+    DeletionBurst total;
+    for (auto at = ticks_.lower_bound(begin_tick); at != ticks_.end() && at->first < end_tick; ++at) {
+        const DeletionBurst& tick = at->second;
+        if (total.first == 0) total.first = tick.first;
+        if (tick.keys == 0) continue;
+        total.keys += tick.keys;
+        total.last_ms = tick.last_ms;
+        total.example_db = tick.example_db;
+        total.example = tick.example;
+    }
+    return total;
+}
+
+std::vector<DeletionBurst> DeletionBursts::all_bursts(uint64_t min_high, int64_t begin_tick,
+                                                      int64_t end_tick) const {
     std::vector<DeletionBurst> bursts;
     int64_t median_second = -1, last_high = -1;
     uint64_t median = 0;
     for (const auto& [tick, counted] : ticks_) {
-        if (counted.keys < std::min(kMinHighCount, min_keys)) continue;
+        const bool is_in_burst = tick - last_high <= kTicksPerSecond;
+        if (counted.keys < min_high && !is_in_burst) continue;
         if (std::exchange(median_second, tick / kTicksPerSecond) != tick / kTicksPerSecond)
-            median = median_before(tick, begin_ms / kTickMs, end_ms / kTickMs);
+            median = median_before(tick, begin_tick, end_tick);
         if (counted.keys <= kHighFactor * median) continue;
-        if (tick - std::exchange(last_high, tick) <= kTicksPerSecond) {
+        if (counted.keys >= min_high) last_high = tick;
+        if (is_in_burst) {
             bursts.back().keys += counted.keys;
             bursts.back().last_ms = counted.last_ms;
-            continue;
-        }
-        DeletionBurst& burst = bursts.emplace_back(counted);
-        // The burst may have begun at the very end of the tick before.
-        if (const auto before = ticks_.find(tick - 1); before != ticks_.end()) {
-            burst.first = before->second.first;
-            burst.keys += before->second.keys;
+        } else {
+            // The burst may have begun at the very end of the tick before.
+            bursts.push_back(sum(std::max(tick - 1, tick_after(bursts)), tick + 1));
         }
     }
-    std::erase_if(bursts, [&](const DeletionBurst& burst) { return burst.keys < min_keys; });
     return bursts;
+}
+
+std::vector<DeletionBurst> DeletionBursts::find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const {
+    const int64_t begin_tick = begin_ms / kTickMs, end_tick = end_ms / kTickMs;
+    std::vector<DeletionBurst> found;
+    for (DeletionBurst& burst : all_bursts(std::min(kMinHighCount, min_keys), begin_tick, end_tick)) {
+        if (burst.keys < min_keys) continue;
+        const int64_t tick = ms_of_lsn(burst.first) / kTickMs;
+        if (median_before(tick, begin_tick, end_tick) == 0) {
+            DeletionBurst lead_in = sum(std::max(tick - kLeadInTicks, tick_after(found)), tick);
+            lead_in.is_lead_in = true;
+            // Deletions that no replica has been counted for yet can only be those of the burst.
+            if (lead_in.first != 0 && sum(tick - kLeadInTicks - kMaxCopyDelayMs / kTickMs, tick).keys == 0)
+                burst.first = lead_in.first;
+            if (lead_in.keys != 0) found.push_back(std::move(lead_in));
+        }
+        found.push_back(std::move(burst));
+    }
+    return found;
 }
 
 }  // namespace torc

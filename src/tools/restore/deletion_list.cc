@@ -19,9 +19,14 @@
 namespace torc {
 namespace {
 
-/// A tombstone that is logged so long after its deletion was sent by repair or handoff.
-constexpr int64_t kRepairedAfterMs = 10'000;
 constexpr unsigned kMappedDatabases = 256;
+
+std::string burst_text(const DeletionBurst& burst) {
+    return fmt::format("{} key{} deleted in {:.1f} s, such as {:?} in database {}{}", burst.keys,
+                       burst.keys == 1 ? "" : "s",
+                       static_cast<double>(burst.last_ms - ms_of_lsn(burst.first)) / 1000, burst.example,
+                       burst.example_db, burst.is_lead_in ? ", perhaps as the start of the next entry" : "");
+}
 
 class DeletionFinder {
   public:
@@ -82,7 +87,7 @@ void DeletionFinder::take_of_cluster(const RecordView& record, Lsn frame) {
     if (!is_erased) {
         const bool is_cell = record.kind == format::RecordKind::put && record.type == ValueType::cell;
         const auto cell = is_cell ? CellView::parse(record.value) : std::nullopt;
-        if (!cell || cell->exists() || stamp_ms(cell->newest()) + kRepairedAfterMs < ms) return;
+        if (!cell || cell->exists() || stamp_ms(cell->newest()) + kMaxCopyDelayMs < ms) return;
     }
     if (is_lock_table(record.key)) return;
     const RingTable* const ring = ring_at(ms);
@@ -153,13 +158,8 @@ std::vector<ListedDeletion> DeletionFinder::list() const {
         listed.push_back({frame - 1, ms_of_lsn(frame),
                           fmt::format("flush of database{} {}", databases.size() == 1 ? "" : "s",
                                       fmt::join(databases, ", "))});
-    for (const DeletionBurst& burst : bursts) {
-        const int64_t at_ms = ms_of_lsn(burst.first);
-        listed.push_back({burst.first - 1, at_ms,
-                          fmt::format("{} keys deleted in {:.1f} s, such as {:?} in database {}", burst.keys,
-                                      static_cast<double>(burst.last_ms - at_ms) / 1000, burst.example,
-                                      burst.example_db)});
-    }
+    for (const DeletionBurst& burst : bursts)
+        listed.push_back({burst.first - 1, ms_of_lsn(burst.first), burst_text(burst)});
     std::ranges::sort(listed, {}, &ListedDeletion::before);
     return listed;
 }

@@ -314,7 +314,10 @@ class Clusters(RestoreCase):
         self.fill(nodes[1], 200, "lin:")
         before = contents(nodes[0])
         nodes[2].call("FLUSHALL")
-        self.undo_last_deletion(nodes[1], " 500 keys deleted")
+        # On a busy machine the flush may stall. It is then listed in parts, without a last one of under 100 keys.
+        listed = re.findall(r" (\d+) keys? deleted .* --at (\S+)", self.torc("deletions", "--from", address(nodes[1])))
+        self.assertIn(sum(int(keys) for keys, _ in listed), range(401, 501), listed)
+        self.torc("restore", "--from", address(nodes[1]), "--to", address(nodes[1]), "--at", listed[0][1])
         self.expect("a cluster's FLUSHALL undone", nodes[0], before)
 
     def test_a_time_that_most_logs_have_misdated_is_not_restored_silently(self):

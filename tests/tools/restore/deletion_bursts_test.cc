@@ -34,6 +34,53 @@ TEST_F(Bursts, BeginWithTheirFirstDeletionOnAnyReplica) {
     EXPECT_EQ(bursts[1].first, at(20'000));
 }
 
+TEST_F(Bursts, CountTheirSlowStretchesAndTheirEnd) {
+    erase(5000, 100);
+    erase(5300, 2);
+    erase(5600, 100);
+    erase(6500, 4);
+    erase(7000, 1);  // more than a second after the last high count
+    erase(20'000, 100);
+    erase(21'000, 3);
+    erase(21'100, 100);
+    const auto bursts = found();
+    ASSERT_EQ(bursts.size(), 3U);
+    EXPECT_EQ(bursts[0].keys, 206U);
+    EXPECT_EQ(bursts[0].last_ms, kBeginMs + 6500);
+    EXPECT_EQ(bursts[1].keys, 103U);
+    EXPECT_EQ(bursts[2].keys, 100U);
+}
+
+TEST_F(Bursts, ASlowStartIsReportedAsALeadIn) {
+    erase(1000, 1);  // too long before
+    erase(5000, 7);
+    erase(6500, 2);
+    erase(7000, 100);
+    erase(9000, 100);  // what precedes this one is reported already
+    const auto bursts = found();
+    ASSERT_EQ(bursts.size(), 3U);
+    EXPECT_TRUE(bursts[0].is_lead_in);
+    EXPECT_EQ(bursts[0].first, at(5000));
+    EXPECT_EQ(bursts[0].keys, 9U);
+    EXPECT_EQ(bursts[0].example, "key");
+    EXPECT_FALSE(bursts[1].is_lead_in);
+    EXPECT_EQ(bursts[1].first, at(7000));
+    EXPECT_EQ(bursts[2].first, at(9000));
+}
+
+TEST_F(Bursts, BeginOnAnotherReplicaIfTheCountedOneLags) {
+    erase(5000, 100, false);
+    erase(5700, 100);
+    erase(30'000, 1);
+    erase(34'000, 1, false);  // a late copy of that deletion
+    erase(35'000, 100);
+    const auto bursts = found();
+    ASSERT_EQ(bursts.size(), 2U);
+    EXPECT_EQ(bursts[0].first, at(5000));
+    EXPECT_EQ(bursts[0].keys, 100U);
+    EXPECT_EQ(bursts[1].first, at(35'000));
+}
+
 TEST_F(Bursts, StandOutFromSteadyDeletions) {
     for (int64_t ms = 0; ms < kSpanMs; ms += 50) erase(ms, 10);
     EXPECT_TRUE(found().empty());
