@@ -85,6 +85,12 @@ class Cluster:
         wait_for(lambda: f"the cluster comes to rest: {self.why_unsettled(members)}",
                  lambda: not self.why_unsettled(members), seconds)
 
+    def wait_for_leaders(self):
+        """Waits until every consensus group has a leader, and has copied its state to its replicas."""
+        wait_for("all groups have leaders", lambda: all(
+            node.info("linearizable").get("linearizable_groups_" + name) == "0"
+            for node in self.nodes for name in ("without_leader", "transferring")))
+
     def primary_of(self, slot):
         port = next(entry[2][1] for entry in self.nodes[0].call("CLUSTER", "SLOTS") if entry[0] <= slot <= entry[1])
         return next(node for node in self.nodes if node.port == port)

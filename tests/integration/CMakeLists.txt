@@ -82,7 +82,7 @@ torc_test(NAME process.several_slots LABELS process TIMEOUT 300 COMMAND ${python
 set(cross_shard_test ${python} ${here}/cluster/cross_shard_test.py ${server})
 torc_test(NAME process.cross_shard LABELS process TIMEOUT 300 ALSO asan tsan COMMAND ${cross_shard_test} Leaderless)
 torc_test(FULL NAME process.cross_shard_linearizable LABELS process TIMEOUT 400 COMMAND ${cross_shard_test} Linearizable)
-torc_test(FULL NAME process.cross_shard_moving_keys LABELS process TIMEOUT 600 ALSO asan tsan COMMAND ${cross_shard_test} MovingKeys MovingLinearizableKeys)
+torc_test(SERIAL FULL NAME process.cross_shard_moving_keys LABELS process TIMEOUT 1200 ALSO asan tsan COMMAND ${cross_shard_test} MovingKeys MovingLinearizableKeys)
 set(colocation_test ${python} ${here}/cluster/colocation_test.py ${server} ${tool})
 torc_test(NAME process.colocation LABELS process TIMEOUT 240 COMMAND ${colocation_test} -k the_command)
 torc_test(FULL NAME process.colocation_clusters LABELS process TIMEOUT 900 COMMAND ${colocation_test})

@@ -299,11 +299,7 @@ class UnderLoad(RestoreCase):
     def test_a_ring_with_a_group_per_shard_that_grows(self):
         source = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all")
         source.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "w")
-
-        def have_leaders():
-            return all(node.info("linearizable").get("linearizable_groups_" + name) == "0"
-                       for node in source.nodes for name in ("without_leader", "transferring"))
-        self.grow(source, lambda: wait_for("all groups have leaders", have_leaders))
+        self.grow(source, source.wait_for_leaders)
 
 
 class Clusters(RestoreCase):

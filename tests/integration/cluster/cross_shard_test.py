@@ -92,6 +92,8 @@ class FiveNodes(EndingTestCase):
         cls.addClassCleanup(cls.cluster.stop)
         colocate(cls.cluster.nodes, "AUTO", "OFF")  # a rule would spare the keys their transactions
         time.sleep(3)  # a new coordinator gives stream entries sequence numbers of its own
+        if cls.linearizable:
+            cls.cluster.wait_for_leaders()  # under TSan, 1,024 new groups need longer than a command may wait
 
     def setUp(self):
         super().setUp()
