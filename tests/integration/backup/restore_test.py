@@ -310,9 +310,9 @@ class Clusters(RestoreCase):
         self.fill(nodes[1], 200, "lin:")
         before = contents(nodes[0])
         nodes[2].call("FLUSHALL")
-        # On a busy machine the flush may stall. It is then listed in parts, without a last one of under 100 keys.
+        # On a busy machine the flush may stall. It is then listed in parts.
         listed = re.findall(r" (\d+) keys? deleted .* --at (\S+)", self.torc("deletions", "--from", address(nodes[1])))
-        self.assertIn(sum(int(keys) for keys, _ in listed), range(401, 501), listed)
+        self.assertEqual(sum(int(keys) for keys, _ in listed), 500, listed)
         self.torc("restore", "--from", address(nodes[1]), "--to", address(nodes[1]), "--at", listed[0][1])
         self.expect("a cluster's FLUSHALL undone", nodes[0], before)
 
