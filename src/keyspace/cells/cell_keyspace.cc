@@ -15,6 +15,7 @@
 #include "consensus/group_table.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/flush_change.h"
+#include "keyspace/cells/flush_mark.h"
 #include "keyspace/cells/merge_guard.h"
 #include "keyspace/cells/stored_locks.h"
 #include "keyspace/cluster_state/shard_plan.h"
@@ -586,6 +587,9 @@ static bool has_lost_keys(const RunningCommand& run, ShardId shard) {
 
 void CellKeyspace::flush_database(DbId db) {
     if (!all_have_own_level()) throw KeyRefused{kKeyOfOtherLevel};
+    const auto has_keys = [db](const ShardCells& cells) { return cells.by_db.keys(db) != 0; };
+    if (std::ranges::any_of(run_.cells->cluster().cells, has_keys))
+        log_flush_mark(run_.store, {shown_db(db)}, run_.now_ms);
     for (ShardId shard = 0; shard < kShards; ++shard)
         if (walk_of(db).lists(shard) || has_lost_keys(run_, shard)) flush_shard(shard, db);
 }

@@ -61,6 +61,13 @@ void store_position(Store& store, WriteBatch& batch, NodeId self, ShardId shard,
         ->set_pinned(true);
 }
 
+std::optional<StoredPosition> parse_position_record(std::string_view name, std::string_view value,
+                                                    NodeId self) {
+    if (name.size() != PageName::kBytes || load_le<uint64_t>(name.data()) != kPositionCollection)
+        return std::nullopt;
+    return decode_position(value, static_cast<GroupId>(load_le<PageNumber>(name.data() + 8)), self);
+}
+
 LoadedPositions load_positions(Store& store, NodeId self) {
     LoadedPositions loaded;
     for (ShardId shard = 0; shard < kShards; ++shard) {

@@ -8,6 +8,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string_view>
 #include <vector>
 
 #include "consensus/position.h"
@@ -33,6 +35,10 @@ inline ShardId first_shard_of(GroupId group) {
 /// `shard` must be one of the group.
 void store_position(Store& store, WriteBatch& batch, NodeId self, ShardId shard,
                     const StoredPosition& position);
+
+/// Takes the name and the value of a page. Returns nothing unless it is a position that this node has stored.
+std::optional<StoredPosition> parse_position_record(std::string_view name, std::string_view value,
+                                                    NodeId self);
 
 struct LoadedPositions {
     std::vector<StoredPosition> records;  // any number for each group

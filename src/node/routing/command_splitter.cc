@@ -4,6 +4,7 @@
 #include <map>
 
 #include "cluster/wire/slots.h"
+#include "keyspace/cells/flush_mark.h"
 #include "keyspace/cells/internal_commands.h"
 #include "resp/number.h"
 
@@ -31,6 +32,11 @@ CommandPart flush_part(const CommandSpec& flush, ShardId shard, bool is_lineariz
         part.request.commands.add({kFlushShardCommand.name, flushed_shard_word(flush, shard)});
     }
     return part;
+}
+
+FlushMark mark_of_flush(const RouteInput& in) {
+    if ((in.spec().flags & kOtherDb) != 0) return {};
+    return {static_cast<DbId>(in.client.state->db.load(std::memory_order_relaxed))};
 }
 
 bool goes_by_stream(const CommandPart& part) {
@@ -123,6 +129,8 @@ Routed CommandSplitter::route_flush(const RouteInput& in, PartSender* leaders) {
     }
     const Routed routed = bind(in, in.spec().gather, flush->parts, leaders);
     if (routed != Routed::elsewhere) return routed;
+    // Frames carry their sender's LSN, so every replica logs the deletions with higher LSNs than the mark.
+    log_flush_mark(peers_.local.store(), mark_of_flush(in), peers_.local.wall_ms());
     const size_t window =
         std::min(flush_window(peers_), leaders != nullptr ? kMaxExecutors : size_t{kShards});
     while (flush->sent < window) send_next(flush);

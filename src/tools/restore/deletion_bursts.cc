@@ -11,7 +11,6 @@ namespace {
 constexpr int64_t kTickMs = 100;
 constexpr int64_t kTicksPerSecond = 1000 / kTickMs;
 constexpr int64_t kMedianTicks = 60 * kTicksPerSecond, kMinMedianTicks = 10 * kTicksPerSecond;
-constexpr int64_t kLeadInTicks = 3 * kTicksPerSecond;
 constexpr uint64_t kMinHighCount = 5, kHighFactor = 4;
 constexpr size_t kExampleBytes = 100;
 
@@ -22,11 +21,10 @@ int64_t tick_after(const std::vector<DeletionBurst>& bursts) {
 
 }  // namespace
 
-void DeletionBursts::add(Lsn lsn, unsigned db, std::string_view key, bool counts) {
+void DeletionBursts::add(Lsn lsn, unsigned db, std::string_view key) {
     DeletionBurst& tick = ticks_[ms_of_lsn(lsn) / kTickMs];
     tick.first = tick.first == 0 ? lsn : std::min(tick.first, lsn);
     tick.last_ms = std::max(tick.last_ms, ms_of_lsn(lsn));
-    if (!counts) return;
     ++tick.keys;
     // The latest key is more likely to belong to a burst than the first.
     tick.example_db = db;
@@ -50,7 +48,6 @@ DeletionBurst DeletionBursts::sum(int64_t begin_tick, int64_t end_tick) const {
     for (auto at = ticks_.lower_bound(begin_tick); at != ticks_.end() && at->first < end_tick; ++at) {
         const DeletionBurst& tick = at->second;
         if (total.first == 0) total.first = tick.first;
-        if (tick.keys == 0) continue;
         total.keys += tick.keys;
         total.last_ms = tick.last_ms;
         total.example_db = tick.example_db;
@@ -59,8 +56,9 @@ DeletionBurst DeletionBursts::sum(int64_t begin_tick, int64_t end_tick) const {
     return total;
 }
 
-std::vector<DeletionBurst> DeletionBursts::all_bursts(uint64_t min_high, int64_t begin_tick,
-                                                      int64_t end_tick) const {
+std::vector<DeletionBurst> DeletionBursts::find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const {
+    const int64_t begin_tick = begin_ms / kTickMs, end_tick = end_ms / kTickMs;
+    const uint64_t min_high = std::min(kMinHighCount, min_keys);
     std::vector<DeletionBurst> bursts;
     int64_t median_second = -1, last_high = -1;
     uint64_t median = 0;
@@ -79,26 +77,8 @@ std::vector<DeletionBurst> DeletionBursts::all_bursts(uint64_t min_high, int64_t
             bursts.push_back(sum(std::max(tick - 1, tick_after(bursts)), tick + 1));
         }
     }
+    std::erase_if(bursts, [min_keys](const DeletionBurst& burst) { return burst.keys < min_keys; });
     return bursts;
-}
-
-std::vector<DeletionBurst> DeletionBursts::find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const {
-    const int64_t begin_tick = begin_ms / kTickMs, end_tick = end_ms / kTickMs;
-    std::vector<DeletionBurst> found;
-    for (DeletionBurst& burst : all_bursts(std::min(kMinHighCount, min_keys), begin_tick, end_tick)) {
-        if (burst.keys < min_keys) continue;
-        const int64_t tick = ms_of_lsn(burst.first) / kTickMs;
-        if (median_before(tick, begin_tick, end_tick) == 0) {
-            DeletionBurst lead_in = sum(std::max(tick - kLeadInTicks, tick_after(found)), tick);
-            lead_in.is_lead_in = true;
-            // Deletions that no replica has been counted for yet can only be those of the burst.
-            if (lead_in.first != 0 && sum(tick - kLeadInTicks - kMaxCopyDelayMs / kTickMs, tick).keys == 0)
-                burst.first = lead_in.first;
-            if (lead_in.keys != 0) found.push_back(std::move(lead_in));
-        }
-        found.push_back(std::move(burst));
-    }
-    return found;
 }
 
 }  // namespace torc

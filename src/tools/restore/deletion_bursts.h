@@ -5,10 +5,6 @@
 // that are at most a second apart form a burst. A burst that lasts longer than half a minute becomes the new
 // median, and ends there.
 //
-// A stalled node can make a burst begin slowly, and the log can't tell that from unrelated deletions. So
-// where the median is 0, the deletions of the three seconds before a burst are reported separately, as its
-// lead-in.
-//
 // One thread. Memory grows with the time span, not with the number of deletions.
 #pragma once
 
@@ -22,9 +18,6 @@
 
 namespace torc {
 
-/// A tombstone that is logged later than this after its deletion was sent by repair or handoff. Leave it out.
-constexpr int64_t kMaxCopyDelayMs = 10'000;
-
 struct DeletionBurst {
     /// The first deletion. Among steady deletions, this may be one of those, up to 200 ms earlier.
     Lsn first = 0;
@@ -32,18 +25,16 @@ struct DeletionBurst {
     uint64_t keys = 0;
     unsigned example_db = 0;
     std::string example;  // one of the keys, cut at 100 bytes
-    bool is_lead_in = false;
 };
 
 class DeletionBursts {
   public:
-    /// Deletions may come in any order. `counts`: false for a deletion that another replica is counted for.
-    void add(Lsn lsn, unsigned db, std::string_view key, bool counts = true);
+    /// Deletions may come in any order.
+    void add(Lsn lsn, unsigned db, std::string_view key);
     /// Returns them by time. `begin_ms` and `end_ms` bound the time in which deletions were looked for.
     std::vector<DeletionBurst> find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const;
 
   private:
-    std::vector<DeletionBurst> all_bursts(uint64_t min_high, int64_t begin_tick, int64_t end_tick) const;
     /// The deletions from `begin_tick` to just before `end_tick`; `first` is 0 if there are none.
     DeletionBurst sum(int64_t begin_tick, int64_t end_tick) const;
     uint64_t median_before(int64_t tick, int64_t begin_tick, int64_t end_tick) const;

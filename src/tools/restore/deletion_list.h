@@ -1,9 +1,10 @@
 // Lists the flushes and mass deletions in the logs of a backup.
 //
-// A single server logs a flush as such. A cluster deletes key by key, so its flushes show as mass deletions.
-// The log doesn't say why a key was deleted, so mass expiry and eviction show too.
+// A single server logs a flush as such. A cluster logs a mark (keyspace/cells/flush_mark.h) and then deletes
+// key by key, so its flush is followed by a mass deletion. The log doesn't say why a key was deleted, so mass
+// expiry and eviction show too.
 //
-// Reads all logs once, and blocks on the disk. Any thread.
+// Reads all logs side by side, and blocks on the disk. Any thread.
 #pragma once
 
 #include <cstdint>

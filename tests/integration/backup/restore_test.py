@@ -2,6 +2,7 @@
 
     restore_test.py path/to/torc-server path/to/torc [unittest's arguments]
 """
+import contextlib
 import glob
 import itertools
 import os
@@ -10,6 +11,7 @@ import random
 import re
 import subprocess
 import sys
+import threading
 import time
 import unittest
 
@@ -32,6 +34,17 @@ def library(name, answer):
 
 def address(node):
     return f"{node.host}:{node.port}"
+
+
+@contextlib.contextmanager
+def frozen_for(node, seconds):
+    node.freeze()
+    thaw = threading.Timer(seconds, node.thaw)
+    thaw.start()
+    try:
+        yield
+    finally:
+        thaw.join()
 
 
 class RestoreCase(unittest.TestCase):
@@ -303,6 +316,15 @@ class UnderLoad(RestoreCase):
 
 
 class Clusters(RestoreCase):
+    def deletions(self, node):
+        """Returns the moment before each flush, by what it flushed, and the number of all deleted keys."""
+        listed = self.torc("deletions", "--from", address(node), "--min-keys", 1)
+        return (dict(re.findall(r"flush of (.+); .* --at (\S+)", listed)),
+                sum(map(int, re.findall(r" (\d+) keys? deleted", listed))))
+
+    def undo(self, node, at):
+        self.torc("restore", "--from", address(node), "--to", address(node), "--at", at)
+
     def test_a_flush_is_undone_from_the_retained_logs(self):
         nodes = self.cluster("source", 3, *RETAINING).nodes
         nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "lin")
@@ -310,11 +332,59 @@ class Clusters(RestoreCase):
         self.fill(nodes[1], 200, "lin:")
         before = contents(nodes[0])
         nodes[2].call("FLUSHALL")
-        # On a busy machine the flush may stall. It is then listed in parts.
-        listed = re.findall(r" (\d+) keys? deleted .* --at (\S+)", self.torc("deletions", "--from", address(nodes[1])))
-        self.assertEqual(sum(int(keys) for keys, _ in listed), 500, listed)
-        self.torc("restore", "--from", address(nodes[1]), "--to", address(nodes[1]), "--at", listed[0][1])
+        flushes, keys = self.deletions(nodes[1])
+        self.assertEqual((list(flushes), keys), (["all databases"], 500))
+        self.undo(nodes[1], flushes["all databases"])
         self.expect("a cluster's FLUSHALL undone", nodes[0], before)
+
+    def test_a_frozen_replica_changes_neither_the_count_nor_the_moment_of_a_flush(self):
+        nodes = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all").nodes
+        nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "lin")
+        self.fill(nodes[0], 1500)
+        self.fill(nodes[1], 1500, "lin:")
+        before = contents(nodes[0])
+        with frozen_for(nodes[0], 1.4):
+            nodes[2].call("FLUSHDB")
+        flushes, keys = self.deletions(nodes[2])
+        self.assertEqual((list(flushes), keys), (["database 0"], 3000))
+        self.undo(nodes[2], flushes["database 0"])
+        self.expect("a stalled FLUSHDB undone", nodes[1], before)
+
+    def test_a_flush_is_found_among_steady_deletions(self):
+        nodes = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all").nodes
+        self.fill(nodes[0], 60)
+        before = contents(nodes[0])
+        churn = [command for i in range(100) for command in (("SET", f"job:{i}", 1), ("DEL", f"job:{i}"))]
+        end = time.monotonic() + 11
+        while time.monotonic() < end:
+            self.run_all(nodes[2], churn)
+            time.sleep(0.03)
+        with frozen_for(nodes[0], 1.4):
+            nodes[2].call("FLUSHALL")
+        self.undo(nodes[2], self.deletions(nodes[2])[0]["all databases"])
+        self.expect("a small FLUSHALL undone", nodes[1], before)
+
+    def test_the_moment_before_a_flush_has_the_writes_of_its_own_pipeline(self):
+        for name, count in (("alone", 1), ("leaderless", 3), ("linearizable", 3)):
+            node = self.cluster(name, count, *RETAINING, "--write-consistency", "one").nodes[-1]
+            if name == "linearizable":
+                node.call("TORC.RING", "LINEARIZABLE", "ADD", "")
+            self.run_all(node, [*(("SET", f"{{tag}}{i}", i) for i in range(50)), ("FLUSHDB",)])
+            self.undo(node, self.deletions(node)[0]["database 0"])
+            self.assertEqual(node.call("DBSIZE"), 50, name)
+
+    def test_an_atomic_flush_is_listed_and_its_mark_is_no_key(self):
+        cluster = self.cluster("source", 3, *RETAINING)
+        nodes = cluster.nodes
+        self.run_all(nodes[0], [("SELECT", 1), ("SET", "key", "value"), ("SWAPDB", 1, 9)])
+        before = contents(nodes[0])
+        self.run_all(nodes[1], [("MULTI",), ("FLUSHALL",), ("EXEC",)])
+        nodes[1].call("FLUSHDB")
+        flushes, keys = self.deletions(nodes[2])
+        self.assertEqual((list(flushes), keys), (["database 9", "database 0"], 1))
+        self.undo(nodes[2], flushes["database 9"])
+        cluster.restart(nodes)
+        self.expect("a FLUSHALL in a transaction undone", nodes[1], before)
 
     def test_a_time_that_most_logs_have_misdated_is_not_restored_silently(self):
         if not os.path.exists(os.path.join(os.path.dirname(self.server), "libmachine_faults.so")):

@@ -12,16 +12,16 @@ class Bursts : public testing::Test {
     static constexpr int64_t kBeginMs = 1'700'000'000'000, kSpanMs = 120'000;
 
     static Lsn at(int64_t ms) { return lsn_at_end_of(kBeginMs + ms - 1) + 1; }
-    void erase(int64_t ms, unsigned keys, bool counts = true) {
-        for (unsigned i = 0; i < keys; ++i) bursts_.add(at(ms) + i, 3, "key", counts);
+    void erase(int64_t ms, unsigned keys) {
+        for (unsigned i = 0; i < keys; ++i) bursts_.add(at(ms) + i, 3, "key");
     }
     std::vector<DeletionBurst> found() const { return bursts_.find(100, kBeginMs, kBeginMs + kSpanMs); }
 
     DeletionBursts bursts_;
 };
 
-TEST_F(Bursts, BeginWithTheirFirstDeletionOnAnyReplica) {
-    erase(5099, 1, false);
+TEST_F(Bursts, BeginWithTheirFirstDeletion) {
+    erase(5099, 1);
     erase(5100, 300);
     erase(5900, 300);
     erase(9000, 99);
@@ -29,7 +29,7 @@ TEST_F(Bursts, BeginWithTheirFirstDeletionOnAnyReplica) {
     const auto bursts = found();
     ASSERT_EQ(bursts.size(), 2U);
     EXPECT_EQ(bursts[0].first, at(5099));
-    EXPECT_EQ(bursts[0].keys, 600U);
+    EXPECT_EQ(bursts[0].keys, 601U);
     EXPECT_EQ(bursts[0].last_ms, kBeginMs + 5900);
     EXPECT_EQ(bursts[1].first, at(20'000));
 }
@@ -49,36 +49,6 @@ TEST_F(Bursts, CountTheirSlowStretchesAndTheirEnd) {
     EXPECT_EQ(bursts[0].last_ms, kBeginMs + 6500);
     EXPECT_EQ(bursts[1].keys, 103U);
     EXPECT_EQ(bursts[2].keys, 100U);
-}
-
-TEST_F(Bursts, ASlowStartIsReportedAsALeadIn) {
-    erase(1000, 1);  // too long before
-    erase(5000, 7);
-    erase(6500, 2);
-    erase(7000, 100);
-    erase(9000, 100);  // what precedes this one is reported already
-    const auto bursts = found();
-    ASSERT_EQ(bursts.size(), 3U);
-    EXPECT_TRUE(bursts[0].is_lead_in);
-    EXPECT_EQ(bursts[0].first, at(5000));
-    EXPECT_EQ(bursts[0].keys, 9U);
-    EXPECT_EQ(bursts[0].example, "key");
-    EXPECT_FALSE(bursts[1].is_lead_in);
-    EXPECT_EQ(bursts[1].first, at(7000));
-    EXPECT_EQ(bursts[2].first, at(9000));
-}
-
-TEST_F(Bursts, BeginOnAnotherReplicaIfTheCountedOneLags) {
-    erase(5000, 100, false);
-    erase(5700, 100);
-    erase(30'000, 1);
-    erase(34'000, 1, false);  // a late copy of that deletion
-    erase(35'000, 100);
-    const auto bursts = found();
-    ASSERT_EQ(bursts.size(), 2U);
-    EXPECT_EQ(bursts[0].first, at(5000));
-    EXPECT_EQ(bursts[0].keys, 100U);
-    EXPECT_EQ(bursts[1].first, at(35'000));
 }
 
 TEST_F(Bursts, StandOutFromSteadyDeletions) {
