@@ -1,6 +1,8 @@
 // torc deletions: the flushes and mass deletions that a restore can undo.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/text/ascii.h"
 #include "base/time.h"
 #include "tools/backup/moments.h"
@@ -27,6 +29,11 @@ void add_query_options(CommandLine& line, DeletionQuery& query) {
     });
 }
 
+bool lacks_a_log(const Catalog& catalog, const ListedDeletion& deletion) {
+    const auto moment = moment_at(catalog, deletion.at_ms);
+    return moment && !moment->missing.empty();
+}
+
 Result<int> print_deletions(const std::vector<std::string>& arguments) {
     DeletionQuery query;
     HistorySource source;
@@ -46,6 +53,9 @@ Result<int> print_deletions(const std::vector<std::string>& arguments) {
     for (const ListedDeletion& deletion : *listed)
         fmt::print("{}  {}; the moment before: --at lsn:{}\n", time_text(deletion.at_ms),
                    deletion.description, deletion.before);
+    if (std::ranges::any_of(*listed, [&](const auto& each) { return lacks_a_log(source.catalog(), each); }))
+        fmt::print(
+            "A node's log is missing. If that node returns before you restore, list the moments again\n");
     if (listed->empty())
         fmt::print("No flush, and no deletion of {} keys or more; --min-keys lowers that\n", query.min_keys);
     return 0;

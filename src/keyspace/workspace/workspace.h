@@ -92,6 +92,7 @@ class Workspace {
     bool is_too_large() const { return changed_bytes_ > kMaxBytes; }
 
     uint64_t hits = 0, misses = 0;
+    std::set<DbId> flushed;    // by the clients' numbers
     std::string_view refusal;  // an error that fails the whole transaction
 
   private:

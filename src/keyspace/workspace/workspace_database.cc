@@ -231,6 +231,7 @@ void WorkspaceDatabase::flush(bool /*lazily*/) {
         if (!visit_shard(shard, [&](std::string_view name, ValueType) { names.push_back(name); })) break;
     pattern_ = {};
     for (const std::string_view name : names) workspace_.erase_listed(name);
+    workspace_.flushed.insert(shown_db_);
 }
 
 void WorkspaceDatabase::swap(unsigned /*a*/, unsigned /*b*/) {

@@ -3,6 +3,7 @@
 #include "cluster/ring/cell_levels.h"
 #include "commands/blocking.h"
 #include "commands/db_argument.h"
+#include "keyspace/cells/flush_mark.h"
 #include "keyspace/cluster_state/transaction_state.h"
 #include "keyspace/key_refused.h"
 #include "keyspace/workspace/key_changes.h"
@@ -28,6 +29,12 @@ constexpr std::string_view kWorkspaceIsFull =
 constexpr std::string_view kTooManyRounds =
     "ERR a script on several slots can follow at most 5000 keys one by one, for at most 8 s; the command was "
     "not applied";
+
+void mark_flushes(WorkerCore& worker, const Workspace& workspace) {
+    if (workspace.flushed.size() == workspace.terms().databases)
+        return log_flush_mark(worker.run.store, {}, worker.now_ms);
+    for (const DbId db : workspace.flushed) log_flush_mark(worker.run.store, {db}, worker.now_ms);
+}
 
 /// A script could loop for ever on keys that never had these values together.
 bool needs_locks(const CommandSpec& spec) {
@@ -233,7 +240,7 @@ bool CrossShardTransaction::run(Args args) {
     else if (workspace.is_too_large() || !workspace.refusal.empty())
         refuse(workspace.is_too_large() ? kWorkspaceIsFull : workspace.refusal);
     else
-        conclude(args, std::move(record));
+        conclude(args, workspace, std::move(record));
     return true;
 }
 
@@ -241,7 +248,7 @@ unsigned CrossShardTransaction::max_runs() const {
     return parts_.worker.now_ms - try_.time_ms > kSlowAttemptMs ? kMaxSlowRuns : kMaxRuns;
 }
 
-void CrossShardTransaction::conclude(Args args, CommitRecord record) {
+void CrossShardTransaction::conclude(Args args, const Workspace& workspace, CommitRecord record) {
     const RingState& ring = parts_.peers.plans.ring().state();
     if (ring.next_swap || ring.databases != try_.ring->state().databases ||
         ring.colocation != try_.ring->state().colocation)
@@ -257,7 +264,10 @@ void CrossShardTransaction::conclude(Args args, CommitRecord record) {
         blocked_->run_again_at(again_ms(result_->block));
         if (record.empty()) return enqueue(false);
     }
-    if (try_.attempt != nullptr && try_.attempt->has_locks()) return commit(std::move(record));
+    if (try_.attempt != nullptr && try_.attempt->has_locks()) {
+        mark_flushes(parts_.worker, workspace);
+        return commit(std::move(record));
+    }
     if (try_.attempt != nullptr) return send_round(try_.fetched.validation_steps(), Phase::finished);
     publish_result(parts_.worker, *result_);
     enter(Phase::finished);

@@ -64,7 +64,7 @@ class CrossShardTransaction final : public CrossShardCommand,
     void send_round(std::vector<ShardStep> steps, Phase next);
     bool run(Args args);
     unsigned max_runs() const;
-    void conclude(Args args, CommitRecord record);
+    void conclude(Args args, const Workspace& workspace, CommitRecord record);
     std::string refusal_of(Args args, const CommitRecord& record) const;
     void commit(CommitRecord record);
     void on_commit(CommitOutcome outcome);

@@ -7,13 +7,10 @@
 #include <optional>
 #include <set>
 
-#include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/flush_mark.h"
-#include "keyspace/entries/position_records.h"
-#include "repl/cell/cell.h"
 #include "tools/restore/chain_reader.h"
+#include "tools/restore/cluster_deletions.h"
 #include "tools/restore/deletion_bursts.h"
-#include "tools/restore/first_copies.h"
 #include "tools/restore/moment.h"
 
 namespace torc {
@@ -34,123 +31,62 @@ std::string flush_text(const std::set<unsigned>& databases) {
 /// Takes the frames of all logs, in the order of their LSNs.
 class DeletionFinder {
   public:
-    DeletionFinder(const Catalog& catalog, const DeletionQuery& query) : catalog_(catalog), query_(query) {}
+    DeletionFinder(const Catalog& catalog, const DeletionQuery& query)
+        : catalog_(catalog), query_(query), cluster_(catalog, bursts_) {}
 
     /// Moves the reader past its present frame.
     Result<void> read_frame(ChainReader& reader);
     std::vector<ListedDeletion> list() const;
 
   private:
-    struct Erased {
-        ShardId shard = 0;
-        std::string name;
-    };
-
     void take_of_server(const ChainReader& reader);
-    void take_of_cluster(const RecordView& record);
-    void take_position(const RecordView& record);
-    void end_frame();
-    bool is_clients_key(const RecordView& record);
-    void count(std::string_view name);
-    const RingTable* ring();
+    void take_of_cluster(const ChainReader& reader);
 
     const Catalog& catalog_;
     const DeletionQuery& query_;
     std::map<Lsn, std::set<unsigned>> flushes_;  // no databases: all
+    bool has_changes_since_flush_ = true;
     DeletionBursts bursts_;
-    FirstCopies copies_;
+    ClusterDeletions cluster_;
     std::map<NodeId, Lsn> last_frames_;  // a node's chains may overlap
-
-    // The frame that is being read. Its positions come after the linearizable keys that it erases.
-    const CatalogChain* chain_ = nullptr;
-    Lsn frame_ = 0;
-    std::vector<Erased> erased_;
-    std::vector<FirstCopies::Entries> new_entries_;
-
-    struct ChainRing {
-        const char* note = nullptr;  // that the table was made from
-        std::optional<RingTable> table;
-    };
-    std::map<const CatalogChain*, ChainRing> rings_;
 };
 
 void DeletionFinder::take_of_server(const ChainReader& reader) {
     const RecordView& record = reader.record();
     if (holds_pages(record.db)) return;
-    if (record.kind == format::RecordKind::flush) flushes_[frame_].insert(reader.logical_db(record.db));
+    if (record.kind == format::RecordKind::flush)
+        flushes_[reader.frame()].insert(reader.logical_db(record.db));
     if (record.kind == format::RecordKind::tombstone)
-        bursts_.add(frame_, reader.logical_db(record.db), record.key);
+        bursts_.add(reader.frame(), reader.logical_db(record.db), record.key);
 }
 
-/// The node's ring at the time of the frame, or null.
-const RingTable* DeletionFinder::ring() {
-    ChainRing& ring = rings_[chain_];
-    const std::string_view note = note_at(chain_->chain.rings, ms_of_lsn(frame_));
-    if (std::exchange(ring.note, note.data()) != note.data()) {
-        ring.table.reset();
-        if (auto state = decode_ring(note)) ring.table.emplace(std::move(*state));
+void DeletionFinder::take_of_cluster(const ChainReader& reader) {
+    constexpr int64_t kMaxMarksApartMs = 1000;
+    const RecordView& record = reader.record();
+    const auto mark =
+        record.kind == format::RecordKind::tombstone ? parse_flush_mark(record.key) : std::nullopt;
+    if (!mark) {
+        has_changes_since_flush_ |= record.kind != format::RecordKind::sync_mark;
+        return cluster_.take(record);
     }
-    return ring.table ? &*ring.table : nullptr;
-}
-
-/// False also for a copy that the node only keeps for others, and for a key that moves to another slot.
-bool DeletionFinder::is_clients_key(const RecordView& record) {
-    const RingTable* const table = ring();
-    const ShardId shard = shard_of(record.slot);
-    return table != nullptr && shard < kShards && table->owns(chain_->node, shard) &&
-           !is_lock_table(record.key) && !table->state().colocation.rules.is_misplaced(record.key);
-}
-
-void DeletionFinder::count(std::string_view name) {
-    const DatabaseKey shown = ring()->state().databases.key_of(name);
-    bursts_.add(frame_, shown.db, shown.key);
-}
-
-void DeletionFinder::take_position(const RecordView& record) {
-    const auto stored = parse_position_record(record.key, record.value, chain_->node);
-    if (!stored || stored->position.number == StoredPosition::kBroken) return;
-    if (const auto entries = copies_.reach(chain_->node, stored->group, stored->position))
-        new_entries_.push_back(*entries);
-}
-
-void DeletionFinder::take_of_cluster(const RecordView& record) {
-    if (holds_pages(record.db)) {
-        if (record.kind == format::RecordKind::put) take_position(record);
-    } else if (record.kind == format::RecordKind::put && record.type == ValueType::cell) {
-        const auto cell = CellView::parse(record.value);
-        if (cell && !cell->exists() && is_clients_key(record) && copies_.is_first(record.key, cell->newest()))
-            count(record.key);
-    } else if (record.kind == format::RecordKind::tombstone) {
-        if (const auto mark = parse_flush_mark(record.key))
-            flushes_[frame_] = mark->db ? std::set<unsigned>{*mark->db} : std::set<unsigned>{};
-        // A node erases the record of a leaderless key only to purge its tombstone, or after a handoff.
-        else if (is_clients_key(record) && is_linearizable_cell(*ring(), record.key))
-            erased_.push_back({shard_of(record.slot), std::string(record.key)});
-    }
-}
-
-void DeletionFinder::end_frame() {
-    for (const Erased& key : erased_) {
-        const auto entries = std::ranges::find_if(new_entries_, [&](const FirstCopies::Entries& each) {
-            return each.group == key.shard || each.group == kGroupOfAllShards;
-        });
-        if (entries != new_entries_.end() && copies_.is_first(key.name, *entries)) count(key.name);
-    }
-    erased_.clear();
-    new_entries_.clear();
+    // An atomic FLUSHALL has a mark for each database.
+    const bool continues =
+        !std::exchange(has_changes_since_flush_, false) && mark->db && !flushes_.rbegin()->second.empty() &&
+        ms_of_lsn(reader.frame()) - ms_of_lsn(flushes_.rbegin()->first) <= kMaxMarksApartMs;
+    std::set<unsigned>& databases = continues ? flushes_.rbegin()->second : flushes_[reader.frame()];
+    if (mark->db) databases.insert(*mark->db);
 }
 
 Result<void> DeletionFinder::read_frame(ChainReader& reader) {
-    chain_ = &reader.chain();
-    frame_ = reader.frame();
-    const bool is_new = std::exchange(last_frames_[chain_->node], frame_) != frame_;
-    copies_.begin_frame(ms_of_lsn(frame_));
-    while (!reader.is_at_end() && reader.frame() == frame_) {
-        if (is_new && ms_of_lsn(frame_) >= query_.since_ms)
-            catalog_.is_cluster ? take_of_cluster(reader.record()) : take_of_server(reader);
+    const Lsn frame = reader.frame();
+    const bool is_new = std::exchange(last_frames_[reader.chain().node], frame) != frame;
+    cluster_.begin_frame(reader.chain(), frame);
+    while (!reader.is_at_end() && reader.frame() == frame) {
+        if (is_new && ms_of_lsn(frame) >= query_.since_ms)
+            catalog_.is_cluster ? take_of_cluster(reader) : take_of_server(reader);
         if (auto advanced = reader.advance(); !advanced) return advanced;
     }
-    end_frame();
+    cluster_.end_frame();
     return {};
 }
 

@@ -17,7 +17,7 @@ import unittest
 
 from harness.certificates import Authority
 from harness.client import checked
-from harness.cluster import PATIENT, Cluster
+from harness.cluster import PATIENT, Cluster, check_equal
 from harness.machine_faults import MachineFaults
 from harness.node import Node, Workplace, figure
 from harness.restore_model import DATABASES, FAR_MS, Writer, contents, differing, moment, now_ms
@@ -373,16 +373,53 @@ class Clusters(RestoreCase):
             self.undo(node, self.deletions(node)[0]["database 0"])
             self.assertEqual(node.call("DBSIZE"), 50, name)
 
+    def test_the_moment_before_a_cross_shard_transaction_is_before_its_commit(self):
+        nodes = self.cluster("source", 5, *RETAINING).nodes
+        self.fill(nodes[0], 200)
+        before = contents(nodes[0])
+        for level in ("leaderless", "linearizable"):
+            if level == "linearizable":
+                nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "")
+            since = now_ms() + CLOCK_BOUND_MS
+            time.sleep(2 * CLOCK_BOUND_MS / 1000)
+            self.run_all(nodes[1], [("MULTI",), *(("DEL", f"key:{i}") for i in range(200)), ("EXEC",)])
+            listed = self.torc("deletions", "--from", address(nodes[2]), "--since", since, "--min-keys", 1)
+            self.undo(nodes[2], re.search(r"--at (\S+)", listed)[1])
+            self.expect(f"{level} DELs in a transaction undone", nodes[0], before)
+        nodes[1].call("EVAL", "return redis.call('FLUSHALL')", 0)
+        flushes, keys = self.deletions(nodes[2])
+        self.assertEqual((list(flushes), keys), (["all databases"], 600))
+        self.undo(nodes[2], flushes["all databases"])
+        self.expect("a FLUSHALL in a script undone", nodes[0], before)
+
+    def test_a_moment_that_is_listed_without_the_coordinator_holds_when_it_returns(self):
+        cluster = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "one")
+        lost = cluster.coordinator()
+        others = [node for node in cluster.nodes if node is not lost]
+        self.fill(lost, 200)
+        before = contents(lost)
+        time.sleep(CLOCK_BOUND_MS / 1000)
+        with frozen_for(others[0], 0.3), frozen_for(others[1], 0.3):
+            lost.call("DEL", *(f"key:{i}" for i in range(200)))
+        lost.kill()
+        listed = self.torc("deletions", "--from", address(others[0]))
+        self.assertIn("A node's log is missing", listed)
+        lost.start().wait_ready()
+        cluster.wait_settled()
+        self.undo(others[0], re.search(r"--at (\S+)", listed)[1])
+        self.expect("a DEL undone", lost, before)
+
     def test_an_atomic_flush_is_listed_and_its_mark_is_no_key(self):
         cluster = self.cluster("source", 3, *RETAINING)
         nodes = cluster.nodes
-        self.run_all(nodes[0], [("SELECT", 1), ("SET", "key", "value"), ("SWAPDB", 1, 9)])
+        self.run_all(nodes[0], [("SET", "key", 0), ("SELECT", 1), ("SET", "key", 1), ("SWAPDB", 1, 9)])
         before = contents(nodes[0])
+        check_equal(cluster)
         self.run_all(nodes[1], [("MULTI",), ("FLUSHALL",), ("EXEC",)])
         nodes[1].call("FLUSHDB")
         flushes, keys = self.deletions(nodes[2])
-        self.assertEqual((list(flushes), keys), (["database 9", "database 0"], 1))
-        self.undo(nodes[2], flushes["database 9"])
+        self.assertEqual((list(flushes), keys), (["databases 0, 9", "database 0"], 2))
+        self.undo(nodes[2], flushes["databases 0, 9"])
         cluster.restart(nodes)
         self.expect("a FLUSHALL in a transaction undone", nodes[1], before)
 
