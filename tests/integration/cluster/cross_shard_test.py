@@ -143,8 +143,10 @@ class FiveNodes(EndingTestCase):
 class MovingKeys(FiveNodes):
     def test_random_commands_do_what_they_do_on_one_server(self):
         with changing_rules(self.cluster.nodes[0], [f"{letter}*" for letter in READS]) as changes:
-            # Under TSan there may be only one round, which has about 190 transactions.
-            self.compare_with_one_server(itertools.takewhile(lambda _: len(changes) < 8, range(300)), 150)
+            # Under a sanitizer all changes may fall into one round, which has about 130 to 190 transactions.
+            rounds = itertools.takewhile(lambda _: len(changes) < 8 or self.total("transactions_completed") <= 150,
+                                         range(300))
+            self.compare_with_one_server(rounds, 150)
         self.assertGreater(self.total("colocation_moved_keys"), 50)
 
 
