@@ -94,10 +94,13 @@ class RestoreCase(unittest.TestCase):
     def fill(self, node, count, prefix="key:"):
         self.run_all(node, [("SET", f"{prefix}{number}", number) for number in range(count)])
 
+    def undo(self, node, at):
+        return self.torc("restore", "--from", address(node), "--to", address(node), "--at", at)
+
     def undo_last_deletion(self, node, description):
         listed = self.torc("deletions", "--from", address(node)).splitlines()[-1]
         self.assertRegex(listed, description)
-        return self.torc("restore", "--from", address(node), "--to", address(node), "--at", listed.split()[-1])
+        return self.undo(node, listed.split()[-1])
 
 
 class Short(RestoreCase):
@@ -321,9 +324,6 @@ class Clusters(RestoreCase):
         listed = self.torc("deletions", "--from", address(node), "--min-keys", 1)
         return (dict(re.findall(r"flush of (.+); .* --at (\S+)", listed)),
                 sum(map(int, re.findall(r" (\d+) keys? deleted", listed))))
-
-    def undo(self, node, at):
-        self.torc("restore", "--from", address(node), "--to", address(node), "--at", at)
 
     def test_a_flush_is_undone_from_the_retained_logs(self):
         nodes = self.cluster("source", 3, *RETAINING).nodes
