@@ -51,6 +51,10 @@ bool TransactionRouter::refuses_queue(const RouteInput& in) const {
             in.error = kDebugNotAllowed;
             return true;
         }
+        if (walks_keys(*queued.spec) && peers_.plans.ring().state().members.empty()) {
+            in.error = kNotInACluster;
+            return true;
+        }
         const bool is_for_one_node = spans_keyspace(*queued.spec) && !walks_keys(*queued.spec);
         if (queued.spec->spread == Spread::ring_step ||
             (is_for_one_node && in.is_from_client() && !peers_.plans.is_alone())) {

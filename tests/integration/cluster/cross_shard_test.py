@@ -304,10 +304,15 @@ class Leaderless(FiveNodes):
 
     def test_a_script_that_has_written_can_be_killed_without_a_trace(self):
         self.configure("busy-reply-threshold", 10)
-        self.client.send([("EVAL", "redis.call('INCR', 'first') redis.call('INCR', 'second') while true do end", 0)])
-        with self.cluster.nodes[0].client() as other:
-            wait_for("the script is killed", lambda: other.ask("SCRIPT", "KILL") == b"OK")
-        self.assertIn("killed", str(self.client.read()))
+        script = "redis.call('INCR', 'first') redis.call('INCR', 'second') while true do end"
+        # The script runs several times before it has its keys, and a kill may hit any of these runs.
+        for _ in range(100):
+            with self.cluster.nodes[0].client() as other:
+                self.client.send([("EVAL", script, 0)])
+                deadline = time.monotonic() + 10
+                while other.ask("SCRIPT", "KILL") != b"OK":
+                    self.assertLess(time.monotonic(), deadline, "the script can't be killed")
+            self.assertIn("killed", str(self.client.read()))
         self.assertEqual(self.client.call("EXISTS", "first", "second"), 0)
 
     def test_a_pipeline_keeps_its_order_around_a_script_with_undeclared_keys(self):

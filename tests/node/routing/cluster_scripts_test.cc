@@ -161,6 +161,11 @@ TEST_F(ScriptsOutsideOfARing, TouchNoKeys) {
     Connection& client = connect();
     EXPECT_EQ(client("EVAL \"return 1\" 0"), ":1\r\n");
     EXPECT_THAT(client("EVAL \"return redis.call('set', 'k', 'v')\" 0"), HasSubstr("CLUSTERDOWN"));
+    for (const std::string walk : {"FLUSHALL", "DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY"}) {
+        EXPECT_THAT(client("EVAL \"return redis.call(unpack(ARGV))\" 0 " + walk), HasSubstr("CLUSTERDOWN"))
+            << walk;
+        EXPECT_THAT(client("MULTI\r\n" + walk + "\r\nEXEC"), HasSubstr("CLUSTERDOWN")) << walk;
+    }
 }
 
 }  // namespace

@@ -36,6 +36,7 @@ namespace {
 
 constexpr const char* kKilled = "ERR Script killed by user with SCRIPT KILL...";
 constexpr const char* kRunsAgain = "ERR Script ended: it runs again when all its keys can be used";
+constexpr const char* kNotJoined = "CLUSTERDOWN This node has not joined a cluster yet";
 constexpr const char* kTooLongForCluster =
     "ERR Script killed: the other nodes of a cluster wait for it for 60 s at most";
 
@@ -76,19 +77,21 @@ void ScriptRun::run(ClientCore& client, Call& call, const Terms& terms,
     const ReplyBound bound(reply, call.reply.room());
     if (!self.is_optimistic()) node.running_script.begin(self);
     body(self, reply);
-    if (WorkspaceRun* const run = client.worker.workspace_run; run != nullptr && self.is_killed()) {
-        run->is_killed = true;
-        run->workspace.refusal =
-            self.duration_ms() < DeadlineExtensions::kLongestMs ? kKilled : kTooLongForCluster;
-    }
     if (!self.is_optimistic()) {
         // Messages for the client, or a request to close it, may have arrived meanwhile.
         if (node.running_script.takes_long()) client.handle->wake();
         node.running_script.end();
     }
+    // Until end(), another thread can kill the script and reply OK. The script must not run again then.
+    if (WorkspaceRun* const run = client.worker.workspace_run; run != nullptr && self.is_killed()) {
+        run->is_killed = true;
+        run->workspace.refusal =
+            self.duration_ms() < DeadlineExtensions::kLongestMs ? kKilled : kTooLongForCluster;
+    }
     call.client.db.store(db);
     call.client.in_multi = in_multi;
     has_no_room = had_no_room;
+    if (self.runs_again_ && self.is_killed()) return call.reply.error(kKilled);
     if (self.runs_again_) throw ScriptRunsAgain{};
     if (reply.overflowed()) return call.reply.overflow();
     // Through the reply's own writer, which counts errors.
@@ -148,6 +151,7 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     const RingTable& ring = *client_.worker.coordinator->topology().ring;
     if (spans_keyspace(spec)) {
         if (!walks_keys(spec)) return kWalks;
+        if (ring.state().members.empty()) return kNotJoined;
         const bool has_all_keys =
             client_.worker.run.is_linearizable ? ring.state().has_one_group : ring.decides_as_one();
         if (!has_all_keys) return refuse_other_slots(kWalks);
@@ -156,7 +160,7 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     std::vector<KeyPosition>& positions = client_.worker.key_positions;
     positions.clear();
     if (!find_keys(spec, words, positions)) return {};
-    if (ring.state().members.empty()) return "CLUSTERDOWN This node has not joined a cluster yet";
+    if (ring.state().members.empty()) return kNotJoined;
     const std::vector<KeyRef>& declared = client_.worker.run.known;
     const auto key_at = [words](const KeyPosition& position) {
         return words[static_cast<size_t>(position.index)];
