@@ -210,8 +210,9 @@ TEST_P(DiskFaults, ANodeThatHangsInAWriteIsReplaced) {
         const Reply in_flight = send(b_, kLane, "SET {t}k v");
         cluster_.run_for(1500 * kMs);
         const Reply later = send(c_, kLane, "INCR {t}n");
-        cluster_.run_for(1500 * kMs);
+        cluster_.run_for(700 * kMs);  // the node looked busy at first, which must not extend the deadline
         EXPECT_THAT(*in_flight, StartsWith(GetParam() ? "+OK" : "-INDOUBT"));
+        cluster_.run_for(800 * kMs);
         EXPECT_EQ(*later, ":1\r\n");
         EXPECT_EQ(why_not_ready(a_), "disk fault: a read or write does not return");
         EXPECT_EQ(why_not_ready(b_), "");

@@ -14,6 +14,9 @@ constexpr int64_t kExtendEveryMs = 200;
 /// A peer counts as busy for this long after it has said so.
 constexpr int64_t kPeerBusyMs = 500;
 constexpr int64_t kExtensionMs = 2000;
+/// A run of extensions begins with shorter ones, for this long. A thread that hangs in a disk call looks busy
+/// at first, and a promise can't be taken back.
+constexpr int64_t kFirstExtensionMs = 1000;
 /// A long transfer counts for this long after its last progress, so that its command can start.
 constexpr int64_t kAfterTransferMs = 5000;
 /// A promise is this much shorter than the extension, at both ends, because clocks differ.
@@ -44,7 +47,10 @@ void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
                          !is_about_to_be_replaced(cluster_);
     if (!is_busy && now.monotonic_ms >= peer_busy_until_ms_) return;
     next_extension_ms_ = now.monotonic_ms + kExtendEveryMs;
-    cluster_.extensions.extend(DeadlineExtensions::kAnyPeer, now.monotonic_ms + kExtensionMs);
+    if (now.monotonic_ms >= extended_until_ms_) first_extension_ms_ = now.monotonic_ms;
+    const bool is_early = now.monotonic_ms - first_extension_ms_ < kFirstExtensionMs;
+    extended_until_ms_ = now.monotonic_ms + (is_early ? kFirstExtensionMs : kExtensionMs);
+    cluster_.extensions.extend(DeadlineExtensions::kAnyPeer, extended_until_ms_);
     const State busy = has_long_transfer ? State::long_transfer : State::busy;
     const std::shared_ptr<const Topology> topology = cluster_.topology();
     for (const Peer& peer : topology->peers)
@@ -67,7 +73,7 @@ void BusyWatch::extend(NodeId peer, Membership::Now now, State state) {
     Extension& extension = extensions_[peer];
     // After a gap, commands with an earlier deadline may have been given up.
     if (now.monotonic_ms + kPromiseMarginMs >= extension.until_ms) extension.since_ms = cluster_ms;
-    extension.until_ms = now.monotonic_ms + kExtensionMs;
+    extension.until_ms = extended_until_ms_;
     cluster_.extensions.extend(peer, extension.until_ms);
     int64_t since_ms = extension.since_ms;
     // Commands that had waited their longest before the transfer may have been given up too.
@@ -76,7 +82,7 @@ void BusyWatch::extend(NodeId peer, Membership::Now now, State state) {
     WireWriter message;
     message.u8(static_cast<uint8_t>(state));
     message.i64(since_ms + kPromiseMarginMs);
-    message.i64(cluster_ms + kExtensionMs - kPromiseMarginMs);
+    message.i64(cluster_ms + (extension.until_ms - now.monotonic_ms) - kPromiseMarginMs);
     outgoing_.push_back({peer, message.take()});
 }
 

@@ -43,6 +43,7 @@ class BusyWatch {
 
     ClusterCore& cluster_;
     int64_t peer_busy_until_ms_ = 0, next_extension_ms_ = 0;  // monotonic
+    int64_t first_extension_ms_ = 0, extended_until_ms_ = 0;  // monotonic; of the present run, for any peer
     Extension long_transfer_;                                 // this node's own
     std::map<NodeId, Extension> extensions_;
     std::vector<Outgoing> outgoing_;
