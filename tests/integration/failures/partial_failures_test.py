@@ -130,9 +130,6 @@ class Trial:
         self.cluster.options = [*OPTIONS, "--protected-mode", "no", "--http-port", str(HTTP_PORT)]
         self.cluster.options += ["--appendfsync", "always"] * (case.fault == "hung_fsync_always")
         self.cluster.options += ["--cluster-enabled", "yes"] * (case.nodes > 1)
-        # When most replicas are faulty, fallback replicas would make up the quorum, and then a number may repeat.
-        if (case.place, case.nodes) == ("all", 5):
-            self.cluster.options += ["--key-policy", "{t}counter sloppy=no"]
         founder = ["--cluster-linearizable", "yes"] * (case.level == "linearizable")
         self.machines = [Machine(cleanup, self.cluster, network, [] if i else founder) for i in range(case.nodes)]
         self.node = self.machines[0].node

@@ -171,12 +171,39 @@ TEST_F(RacingCoordinator, AStandInDoesNotOutrunAnOwnerThatCouldTellOfARace) {
     EXPECT_THAT(client_->take(), testing::StartsWith("-INDOUBT"));
 }
 
-TEST_F(RacingCoordinator, AStandInCountsOnceTheOwnersAreSilent) {
+TEST_F(RacingCoordinator, AStandInCountsOnceTheSilentOwnersAreSuspected) {
     alive(kB, Liveness::down);
     publish();
     EXPECT_EQ((*client_)("INCR " + key_), "");
     ack(kD, merge_to(kD));
     pass_ms(WriteOp::kSilenceMs);
+    EXPECT_EQ(client_->take(), "");
+    alive(kC, Liveness::suspect);
+    publish();
+    pass_ms(100);
+    EXPECT_EQ(client_->take(), ":1\r\n");
+}
+
+TEST_F(RacingCoordinator, StandInsDoNotReplaceAMajorityWhoseDisksHang) {
+    for (const NodeId owner : {kB, kC}) {
+        alive(owner, Liveness::suspect);
+        std::ranges::find(peers, owner, &Peer::id)->disk = DiskState::hung;
+    }
+    publish();
+    EXPECT_EQ((*client_)("INCR " + key_), "");
+    const uint64_t op = merge_to(kB);
+    for (const NodeId owner : {kB, kC}) ack(owner, op, BusStatus::refused);
+    ack(kD, merge_to(kD));
+    pass_deadline();
+    EXPECT_THAT(client_->take(), testing::StartsWith("-INDOUBT"));
+}
+
+TEST_F(RacingCoordinator, AStandInReplacesASlowOwnerOnceAMajorityHasTheWrite) {
+    ASSERT_TRUE(config->set({{"write-consistency", "all"}}));
+    EXPECT_EQ((*client_)("INCR " + key_), "");
+    ack(kB, merge_to(kB));
+    pass_ms(200);
+    ack(kD, merge_to(kD));
     EXPECT_EQ(client_->take(), ":1\r\n");
 }
 

@@ -126,16 +126,28 @@ void WriteOp::count(size_t place, bool stand_in) {
     if (!stand_in) owners_.count(place);
 }
 
-/// Only owners can tell that another coordinator has written the key. So stand-ins count once the owners can't
-/// meet the level or have been silent, but not while one of them objects or after one has reported a race.
+/// Only owners can tell that another coordinator has written the key. So stand-ins count once the owners that
+/// are still awaited can't meet the level, but not while one of them objects or after one has reported a race.
 bool WriteOp::is_met() const {
     if (owners_.met()) return true;
     if (!quorum_.met() || std::ranges::any_of(targets_, &Target::raced)) return false;
     if (std::ranges::any_of(targets_, &Target::objects)) return false;
     Quorum expected = owners_;
     for (const Target& target : targets_)
-        if (target.waiting && !target.stand_in) expected.count(target.place);
-    return (hedged_ || !expected.met()) && begun_.doubts == peers_.fencing.times_fenced() && !is_of_older_ring();
+        if (!target.stand_in && is_awaited(target)) expected.count(target.place);
+    return !expected.met() && begun_.doubts == peers_.fencing.times_fenced() && !is_of_older_ring();
+}
+
+/// Until a majority of the owners has the write, the others could give its result to another client. So an
+/// owner that still answers probes is awaited, however slow it is and even if its disk hangs.
+bool WriteOp::is_awaited(const Target& owner) const {
+    if (owner.waiting && !hedged_) return true;
+    Quorum majority(*plan_, Consistency::local_quorum, true);
+    for (size_t place = 0; place < plan_->replicas.size(); ++place)
+        if (owners_.counted(place)) majority.count(place);
+    const Peer* const peer = peers_.plans.topology().peer(owner.node);
+    if (terms_.level == Consistency::one || majority.met() || peer == nullptr) return false;
+    return peer->disk == DiskState::hung ? peer->usable() : owner.waiting && peer->liveness == Liveness::alive;
 }
 
 /// A node that has lost the shard during the write has granted no lease on it, so any replica may hold one.

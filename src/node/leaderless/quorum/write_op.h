@@ -84,6 +84,7 @@ class WriteOp final : public BusOp {
     bool on_reconciled(NodeId node, bool good);
     void count(size_t place, bool stand_in);
     bool is_met() const;
+    bool is_awaited(const Target& owner) const;
     bool waits_for_lease_holder() const;
     void settle_if_met();
     void on_race(Target& target);

@@ -364,7 +364,7 @@ std::string log_refusal(const NodeCore& node) {
     if (!node.log_is_failing())
         return "MISCONF The disk is full. Commands that add data are refused until there's room again; "
                "deletions still work.";
-    const std::string cause = node.log_is_abandoned ? "a sync does not return" : node.store->log().state_message();
+    const std::string cause = node.log_is_abandoned ? "a disk call does not return" : node.store->log().state_message();
     return "MISCONF Torc can't write its log (" + cause +
            "). Commands that change data are refused until it can; see the server's log.";
 }

@@ -152,6 +152,10 @@ TEST_F(Writes, SilenceGetsAStandInAfterAWhile) {
     pass_ms(200);
     const Sent hint = merge_to(kD);
     ack(kD, hint.op());
+    EXPECT_EQ(client_->take(), "");
+    for (const NodeId owner : {kB, kC}) alive(owner, Liveness::suspect);
+    publish();
+    pass_ms(100);
     EXPECT_EQ(client_->take(), "+OK\r\n");
     pass_ms(200);
     EXPECT_THAT(sent_to(kD), IsEmpty());
