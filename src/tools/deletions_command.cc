@@ -29,9 +29,18 @@ void add_query_options(CommandLine& line, DeletionQuery& query) {
     });
 }
 
-bool lacks_a_log(const Catalog& catalog, const ListedDeletion& deletion) {
-    const auto moment = moment_at(catalog, deletion.at_ms);
-    return moment && !moment->missing.empty();
+/// True if a member's log is absent or ends early. It may have a flush that isn't listed.
+bool ends_without_a_log(const Catalog& catalog) {
+    constexpr int64_t kMaxEndsApartMs = 10'000;  // the logs of live nodes are copied one after another
+    const std::vector<TimeWindow> windows = restorable_windows(catalog);
+    if (windows.empty()) return false;
+    const int64_t end_ms = windows.back().until_ms;
+    const auto moment = moment_at(catalog, end_ms);
+    return moment && std::ranges::any_of(moment->missing, [&](NodeId node) {
+               return std::ranges::none_of(catalog.chains, [&](const CatalogChain& each) {
+                   return each.node == node && each.chain.until_ms + kMaxEndsApartMs >= end_ms;
+               });
+           });
 }
 
 Result<int> print_deletions(const std::vector<std::string>& arguments) {
@@ -53,7 +62,9 @@ Result<int> print_deletions(const std::vector<std::string>& arguments) {
     for (const ListedDeletion& deletion : *listed)
         fmt::print("{}  {}; the moment before: --at lsn:{}\n", time_text(deletion.at_ms),
                    deletion.description, deletion.before);
-    if (std::ranges::any_of(*listed, [&](const auto& each) { return lacks_a_log(source.catalog(), each); }))
+    const auto lacks_a_log_at = [&source](int64_t ms) { return lacks_a_log(source.catalog(), ms); };
+    if (ends_without_a_log(source.catalog()) ||
+        std::ranges::any_of(*listed, lacks_a_log_at, &ListedDeletion::at_ms))
         fmt::print(
             "A node's log is missing. If that node returns before you restore, list the moments again\n");
     if (listed->empty())

@@ -6,6 +6,7 @@
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/flush_mark.h"
 #include "keyspace/cells/internal_commands.h"
+#include "node/local/core/command_databases.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -34,9 +35,12 @@ CommandPart flush_part(const CommandSpec& flush, ShardId shard, bool is_lineariz
     return part;
 }
 
+bool flushes_all_databases(const CommandSpec& flush) {
+    return (flush.flags & kOtherDb) != 0;
+}
+
 FlushMark mark_of_flush(const RouteInput& in) {
-    if ((in.spec().flags & kOtherDb) != 0) return {};
-    return {static_cast<DbId>(in.client.state->db.load(std::memory_order_relaxed))};
+    return flushes_all_databases(in.spec()) ? FlushMark{} : FlushMark{selected_db(*in.client.state)};
 }
 
 bool goes_by_stream(const CommandPart& part) {
@@ -53,7 +57,7 @@ struct CommandSplitter::Flush {
 
 std::string flushed_shard_word(const CommandSpec& flush, ShardId shard) {
     std::string word = std::to_string(shard);
-    if ((flush.flags & kOtherDb) != 0) word += kAllDatabases;
+    if (flushes_all_databases(flush)) word += kAllDatabases;
     return word;
 }
 

@@ -11,6 +11,7 @@ namespace {
 constexpr int64_t kTickMs = 100;
 constexpr int64_t kTicksPerSecond = 1000 / kTickMs;
 constexpr int64_t kMedianTicks = 60 * kTicksPerSecond, kMinMedianTicks = 10 * kTicksPerSecond;
+constexpr int64_t kLeadInTicks = 5 * kTicksPerSecond;
 constexpr uint64_t kMinHighCount = 5, kHighFactor = 4;
 constexpr size_t kExampleBytes = 100;
 
@@ -54,6 +55,11 @@ DeletionBurst DeletionBursts::sum(int64_t begin_tick, int64_t end_tick) const {
         total.example = tick.example;
     }
     return total;
+}
+
+DeletionBurst DeletionBursts::lead_in(const DeletionBurst& burst, int64_t after_ms) const {
+    const int64_t end_tick = ms_of_lsn(burst.first) / kTickMs;
+    return sum(std::max(end_tick - kLeadInTicks, after_ms / kTickMs + 1), end_tick);
 }
 
 std::vector<DeletionBurst> DeletionBursts::find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const {

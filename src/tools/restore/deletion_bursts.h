@@ -33,6 +33,8 @@ class DeletionBursts {
     void add(Lsn lsn, unsigned db, std::string_view key);
     /// Returns them by time. `begin_ms` and `end_ms` bound the time in which deletions were looked for.
     std::vector<DeletionBurst> find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const;
+    /// The deletions of the 5 s before a burst that are later than `after_ms`, however few. `keys` may be 0.
+    DeletionBurst lead_in(const DeletionBurst& burst, int64_t after_ms) const;
 
   private:
     /// The deletions from `begin_tick` to just before `end_tick`; `first` is 0 if there are none.

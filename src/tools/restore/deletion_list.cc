@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "keyspace/cells/flush_mark.h"
 #include "tools/restore/chain_reader.h"
@@ -101,8 +102,17 @@ std::vector<ListedDeletion> DeletionFinder::list() const {
     listed.reserve(flushes_.size() + bursts.size());
     for (const auto& [frame, databases] : flushes_)
         listed.push_back({frame - 1, ms_of_lsn(frame), flush_text(databases)});
-    for (const DeletionBurst& burst : bursts)
-        listed.push_back({burst.first - 1, ms_of_lsn(burst.first), burst_text(burst)});
+    const auto add = [&listed](const DeletionBurst& burst, std::string_view remark) {
+        listed.push_back({burst.first - 1, ms_of_lsn(burst.first), burst_text(burst).append(remark)});
+    };
+    int64_t listed_until_ms = 0;
+    for (const DeletionBurst& burst : bursts) {
+        // The missing log may have the mark of a flush that began slowly.
+        const DeletionBurst lead_in = bursts_.lead_in(burst, std::exchange(listed_until_ms, burst.last_ms));
+        if (lead_in.keys != 0 && lacks_a_log(catalog_, ms_of_lsn(lead_in.first)))
+            add(lead_in, " (this may be the start of the next entry)");
+        add(burst, "");
+    }
     std::ranges::sort(listed, {}, &ListedDeletion::before);
     return listed;
 }
@@ -125,6 +135,11 @@ Result<std::vector<ChainReader>> open_readers(const std::string& directory, cons
 }
 
 }  // namespace
+
+bool lacks_a_log(const Catalog& catalog, int64_t time_ms) {
+    const auto moment = moment_at(catalog, time_ms);
+    return moment && !moment->missing.empty();
+}
 
 Result<std::vector<ListedDeletion>> list_deletions(const std::string& directory, const Catalog& catalog,
                                                    const DeletionQuery& query,

@@ -28,6 +28,9 @@ struct DeletionQuery {
     uint64_t min_keys = 100;  // of a mass deletion
 };
 
+/// True if the time can be restored, but without the log of one of the cluster's members.
+bool lacks_a_log(const Catalog& catalog, int64_t time_ms);
+
 /// Returns them by time. `progress`: 0 to 1. ErrorKind::corrupt names a damaged file.
 Result<std::vector<ListedDeletion>> list_deletions(const std::string& directory, const Catalog& catalog,
                                                    const DeletionQuery& query,

@@ -409,6 +409,44 @@ class Clusters(RestoreCase):
         self.undo(others[0], re.search(r"--at (\S+)", listed)[1])
         self.expect("a DEL undone", lost, before)
 
+    def test_linearizable_deletions_are_dated_by_their_own_entries_without_the_leaders_log(self):
+        cluster = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "one")
+        cluster.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "")
+        cluster.wait_settled()
+        lost = cluster.coordinator()
+        others = [node for node in cluster.nodes if node is not lost]
+        self.fill(lost, 200)
+        before = contents(lost)
+        time.sleep(CLOCK_BOUND_MS / 1000)
+        # The slow script makes the leader send entries of different times in one message.
+        slow = "redis.call('DEL', KEYS[1]) for _ = 1, 1e7 do end"
+        with lost.client() as client:
+            checked(client.pipeline([("EVAL", slow, 1, "key:0"), ("EVAL", slow, 1, "key:1"),
+                                     ("DEL", *(f"key:{i}" for i in range(2, 200)))]))
+        wait_for("the followers have applied them", lambda: not any(node.info("keyspace") for node in others))
+        lost.kill()
+        listed = self.torc("deletions", "--from", address(others[0]))
+        lost.start().wait_ready()
+        cluster.wait_settled()
+        self.undo(others[0], re.search(r"--at (\S+)", listed)[1])
+        self.expect("three deletions undone", lost, before)
+
+    def test_without_a_log_the_slow_start_of_a_mass_deletion_is_listed(self):
+        nodes = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all").nodes
+        self.fill(nodes[0], 200)
+        before = contents(nodes[0])
+        nodes[2].kill()
+        with nodes[0].client() as client:
+            wait_for("two nodes serve", lambda: client.ask("EXISTS", *(f"key:{i}" for i in range(200))) == 200)
+        self.assertIn("A node's log is missing", self.torc("deletions", "--from", address(nodes[0])))
+        time.sleep(CLOCK_BOUND_MS / 1000)
+        nodes[0].call("DEL", "key:0")
+        time.sleep(1.5)
+        nodes[0].call("DEL", *(f"key:{i}" for i in range(1, 200)))
+        listed = self.torc("deletions", "--from", address(nodes[0]))
+        self.undo(nodes[0], re.search(r"1 key deleted .* start of the next entry.* --at (\S+)", listed)[1])
+        self.expect("a slow start undone", nodes[0], before)
+
     def test_an_atomic_flush_is_listed_and_its_mark_is_no_key(self):
         cluster = self.cluster("source", 3, *RETAINING)
         nodes = cluster.nodes

@@ -51,6 +51,16 @@ TEST_F(Bursts, CountTheirSlowStretchesAndTheirEnd) {
     EXPECT_EQ(bursts[2].keys, 100U);
 }
 
+TEST_F(Bursts, HaveALeadInOfFiveSecondsAtMost) {
+    for (const int64_t ms : {4000, 6000, 8000}) erase(ms, 1);
+    erase(10'000, 100);
+    const DeletionBurst burst = found().at(0);
+    EXPECT_EQ(bursts_.lead_in(burst, 0).first, at(6000));
+    EXPECT_EQ(bursts_.lead_in(burst, 0).keys, 2U);
+    EXPECT_EQ(bursts_.lead_in(burst, kBeginMs + 6000).first, at(8000));
+    EXPECT_EQ(bursts_.lead_in(burst, kBeginMs + 8000).keys, 0U);
+}
+
 TEST_F(Bursts, StandOutFromSteadyDeletions) {
     for (int64_t ms = 0; ms < kSpanMs; ms += 50) erase(ms, 10);
     EXPECT_TRUE(found().empty());

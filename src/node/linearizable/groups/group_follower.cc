@@ -85,6 +85,8 @@ void GroupFollower::collect_run(GroupId id, const Group& group, const Group::Ent
         const std::optional<EntryPayload> payload = parse_entry(entry.payload);
         if (!payload || (!run_.changes.empty() && run_.bytes + payload->changes.size() > kLargestDirectRun))
             return;
+        // The frame stores one time, by which `torc deletions` dates all of its entries.
+        if (!run_.changes.empty() && payload->time_ms != run_.position.time_ms) return;
         run_.changes.push_back(payload->changes);
         run_.bytes += payload->changes.size();
         run_.position.position = entry.position;
