@@ -156,6 +156,8 @@ TEST_F(Groups, ALostReplicaIsStoodInForWriteByWrite) {
     const std::vector<Sent> hints = sent_to(kD, BusKind::merge);
     ASSERT_THAT(hints, SizeIs(3));
     for (const Sent& hint : hints) ack(kD, hint.op());
+    alive(kC, Liveness::suspect);
+    publish();
     pass_ms(WriteOp::kSilenceMs);  // C says no more
     EXPECT_EQ(client_->take(), "+OK\r\n+OK\r\n");
 }

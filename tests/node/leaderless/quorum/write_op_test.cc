@@ -101,6 +101,8 @@ TEST_F(Writes, AReplicaThatIsDownHasAStandIn) {
     EXPECT_EQ(decode_merge(hint.body)->reason, MergeReason::stand_in);
     EXPECT_EQ(decode_merge(merge_to(kC).body)->reason, MergeReason::write);
     ack(kD, hint.op());
+    alive(kC, Liveness::suspect);
+    publish();
     pass_ms(WriteOp::kSilenceMs);  // C says nothing
     EXPECT_EQ(client_->take(), "+OK\r\n");
 }
