@@ -78,6 +78,11 @@ def comparable(reply):
     return str(reply) if isinstance(reply, ErrorReply) else reply
 
 
+def unordered(replies):
+    """An error is compared too: the random commands may give a hash's name to a list."""
+    return [sorted(reply) if isinstance(reply, list) else comparable(reply) for reply in replies]
+
+
 def transaction(client, *commands):
     return client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
 
@@ -136,7 +141,7 @@ class FiveNodes(EndingTestCase):
             for db, (letter, read), number in itertools.product((0, 1), READS.items(), "012"):
                 name, *rest = read.split()
                 compare([("SELECT", db), (name, letter + number, *rest), ("SELECT", 0)],
-                        (lambda replies: sorted(replies[1])) if letter in "HS" else comparable)
+                        unordered if letter in "HS" else comparable)
         self.assertGreater(self.total("transactions_completed"), transactions_above)
 
 
