@@ -56,6 +56,7 @@ torc_test(NAME process.tables LABELS process TIMEOUT 240 COMMAND ${tables_test} 
 torc_test(FULL NAME process.tables_all LABELS process TIMEOUT 600 ALSO asan tsan COMMAND ${tables_test})
 torc_test(FULL NAME process.table_files LABELS process TIMEOUT 600 ALSO asan COMMAND ${python} ${here}/storage/table_files_test.py ${server} ${tool})
 torc_test(NAME process.failed_reads LABELS process TIMEOUT 300 COMMAND ${python} ${here}/storage/failed_reads_test.py ${server} ${tool})
+torc_test(NAME process.lost_pages LABELS process TIMEOUT 240 COMMAND ${python} ${here}/storage/lost_pages_test.py ${server})
 set(tables_cluster ${python} ${here}/storage/tables_cluster_test.py ${server})
 torc_test(NAME process.tables_cluster LABELS process TIMEOUT 240 COMMAND ${tables_cluster} -k Leaderless.test_counts)
 torc_test(FULL NAME process.tables_cluster_all LABELS process TIMEOUT 1200 COMMAND ${tables_cluster})

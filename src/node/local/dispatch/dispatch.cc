@@ -312,10 +312,13 @@ Outcome retry_walk(WorkerCore& worker, ClientCore& client, const Prepared& comma
     return start_fetch(worker, client);
 }
 
-/// Runs the row. Returns false, with nothing changed or replied, if pages have to be read from disk first.
+/// After the last two, nothing is changed or replied.
+enum class RowEnd : uint8_t { done, needs_disk, needs_replicas };
+
+/// Runs the row, unless it needs pages that are on disk, or damaged and to be had from other replicas.
 template <bool kShort>
-[[gnu::always_inline]] inline bool run_if_resident(WorkerCore& worker, ClientCore& client,
-                                                   const Prepared& command, Args args, size_t mark) {
+[[gnu::always_inline]] inline RowEnd run_if_resident(WorkerCore& worker, ClientCore& client,
+                                                     const Prepared& command, Args args, size_t mark) {
     RunningCommand& run = worker.run;
     const bool is_own_name =
         kShort || (command.one_key && is_stored_as_given(worker, *client.state, command));
@@ -325,19 +328,26 @@ template <bool kShort>
     } catch (const PageIsCold&) {
         run.news.take_back();
         client.reply.rewind(mark);
-        if (want_pages(worker, client)) return false;
+        if (want_pages(worker, client)) return RowEnd::needs_disk;
         client.reply.error("OOM this command needs more of a value at once than 'maxmemory' allows");
     } catch (const PageIsDamaged&) {
         run.pages.drop();
         run.news.take_back();
         client.reply.rewind(mark);
+        if (may_wait_for_sound_pages(worker, client, *command.spec)) return RowEnd::needs_replicas;
         refuse_for_damaged_page(worker, client);
     } catch (const KeyRefused& refused) {
         run.news.for_replicas.clear();
         client.reply.rewind(mark);
         refuse_key(worker, client, refused);
     }
-    return true;
+    return RowEnd::done;
+}
+
+Outcome ask_others_for_pages(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
+    if (worker.run.is_linearizable) worker.coordinator->cancel_entry();
+    end_fetch(worker, client);
+    return ask_others(worker, client, command, args);
 }
 
 /// Takes back a script that needs keys which it can't use yet. The router or the script lock then holds it.
@@ -450,9 +460,11 @@ template <bool kShort>
     if (!kShort && runs_lua(spec)) show_to_monitors(worker, client, spec, args);  // ahead of its commands
     const unsigned db = client.state->db.load(std::memory_order_relaxed);
     try {
-        if (__builtin_expect(!run_if_resident<kShort>(worker, client, command, args, mark), 0)) {
+        const RowEnd end = run_if_resident<kShort>(worker, client, command, args, mark);
+        if (__builtin_expect(end != RowEnd::done, 0)) {
             if (walks) end_walk(run);
-            return start_fetch(worker, client);
+            return end == RowEnd::needs_disk ? start_fetch(worker, client)
+                                             : ask_others_for_pages(worker, client, command, args);
         }
     } catch (const ScriptRunsAgain&) {
         return retry_script(worker, client, command, mark, db);

@@ -104,6 +104,11 @@ Fetched meet_read_error(WorkerCore& worker, ClientCore& client, const CommandSpe
 
 }  // namespace
 
+bool may_wait_for_sound_pages(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
+    return worker.coordinator != nullptr && (spec.flags & (kInternal | kRunsCommands)) == 0 && !spans_keyspace(spec) &&
+           !worker.run.known.empty() && worker.coordinator->may_ask_others(client, worker.run.known.front().shard());
+}
+
 void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client) {
     client.reply.error(kDamagedPage);
     if (worker.coordinator == nullptr) return;

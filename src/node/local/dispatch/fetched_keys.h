@@ -38,6 +38,9 @@ void end_fetch(WorkerCore& worker, ClientCore& client);
 /// unpins.
 void abandon_fetch(WorkerCore& worker, ClientCore& client);
 
+/// The command has met a damaged page while it ran, such as one that recovery couldn't rebuild. Returns true if it
+/// can run again once its keys have been fetched from the other replicas.
+bool may_wait_for_sound_pages(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
 /// Replies so. On a cluster the copies of the running command's keys are checked then.
 void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client);
 /// Replies with the error, and has a damaged key repaired.
