@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "node/leaderless/quorum/next_quorums.h"
 #include "node/local/clients/client_core.h"
 #include "node/peers/peer_layer.h"
 
@@ -85,10 +86,12 @@ void DigestOp::go_on(std::span<const Sent> sent) {
 
 bool DigestOp::ask_one() {
     int best = -1, best_rank = -1;
-    for (size_t i = 0; i < plan_->owners; ++i) {
+    const bool needs_next_owner = quorum_.met() && !overlaps_next_quorums(*plan_, read_.level, quorum_);
+    for (size_t i = 0; i < (needs_next_owner ? plan_->replicas.size() : plan_->owners); ++i) {
         const Replica& replica = plan_->replicas[i];
         if (replica.self || !replica.usable || is_asked(replica.id)) continue;
-        const int rank = (replica.local ? 4 : 0) + (replica.alive ? 2 : 0) + (replica.settled ? 1 : 0);
+        const int rank = (replica.local ? 8 : 0) + (replica.alive ? 4 : 0) +
+                         (replica.owner && replica.next_owner ? 2 : 0) + (replica.settled ? 1 : 0);
         if (rank > best_rank) {
             best_rank = rank;
             best = static_cast<int>(i);
@@ -147,6 +150,7 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
 void DigestOp::answer_if_met() {
     if (answered_ || !quorum_.met() || peers_.grantor.must_wait_for_any(*plan_, quorum_, read_.begun_ns / 1'000'000))
         return;
+    if (!overlaps_next_quorums(*plan_, read_.level, quorum_)) return;
     answered_ = true;
     if (!read_.followed_repair) peers_.times.count(false, read_.level, peers_.clock.now_ns() - read_.begun_ns);
     ticket_.complete();
@@ -204,7 +208,7 @@ bool DigestOp::on_deadline() {
     answered_ = true;
     ClusterCounters::add(peers_.cluster.counters.no_replicas);
     ticket_.fail(fmt::format("NOREPLICAS {} of {} replicas answered the read in time", quorum_.have(),
-                             quorum_.need()));
+                             quorum_.met() ? quorum_.have() + 1 : quorum_.need()));
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
+#include "node/leaderless/quorum/next_quorums.h"
 #include "node/leaderless/transfer/reconciler.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/paused_clients.h"
@@ -147,6 +148,27 @@ bool JoinOp::healthy_replicas_suffice() const {
     return healthy.met() && healthy.answers() > 1;
 }
 
+bool JoinOp::lacks_next_owner() const {
+    return terms_.must && !terms_.own_damaged && !overlaps_next_quorums(*plan_, terms_.level, quorum_);
+}
+
+/// A new replica may have much to be repaired, so it is asked only in place of a replica that stays and is late.
+void JoinOp::add_next_owners() {
+    constexpr int64_t kLateNs = 150'000'000;
+    const bool is_late = peers_.clock.now_ns() - born_ns_ >= kLateNs ||
+                         std::ranges::none_of(answers_, [this](const Answer& answer) {
+                             return answer.waiting && plan_->replicas[answer.place].alive;
+                         });
+    if (!is_late || !quorum_.met() || !lacks_next_owner()) return;
+    for (size_t i = plan_->owners; i < plan_->replicas.size(); ++i) {
+        const Replica& replica = plan_->replicas[i];
+        if (replica.self)
+            quorum_.count(i);  // it is about to merge all answers
+        else if (replica.usable && answer_of(replica.id) == nullptr)
+            answers_.push_back({replica.id, i, false, false, {}});
+    }
+}
+
 /// Whoever hasn't answered and isn't being waited for: its link wasn't up yet, or has broken.
 void JoinOp::ask(bool only_healthy) {
     const ReadMessage message{number, true, {keys_.begin(), keys_.end()}};
@@ -161,7 +183,10 @@ bool JoinOp::on_tick(int64_t) {
         const int64_t waited_ms = (peers_.clock.now_ns() - born_ns_) / 1'000'000;
         return waited_ms >= peers_.clock.request_timeout_ms() / 4 && ask_replicas();
     }
-    if (phase_ == Phase::reading) ask();
+    if (phase_ == Phase::reading) {
+        add_next_owners();
+        ask();
+    }
     if (peers_.clock.now_ns() - born_ns_ >= kAllAliveNs) terms_.all_alive = false;
     if (phase_ == Phase::reading && enough()) merge();
     return phase_ == Phase::over;
@@ -184,7 +209,7 @@ void JoinOp::own_is_damaged() {
 }
 
 bool JoinOp::met() const {
-    if (!overlaps_former_quorums(quorum_)) return false;
+    if (!overlaps_former_quorums(quorum_) || lacks_next_owner()) return false;
     if (quorum_.met() || !terms_.own_damaged) return quorum_.met();
     for (size_t i = 0; i < plan_->owners; ++i)
         if (!plan_->replicas[i].self && !quorum_.counted(i)) return false;
@@ -218,6 +243,11 @@ bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
     if (enough()) {
         merge();
         return false;
+    }
+    if (lacks_next_owner()) {
+        const size_t known = answers_.size();
+        add_next_owners();
+        if (answers_.size() != known) ask();
     }
     // Too few, and nobody is left to wait for; before the deadline a lost one may come back.
     const bool nobody_left = std::ranges::none_of(answers_, &Answer::waiting);
