@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "keyspace/cells/internal_commands.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {
