@@ -126,8 +126,9 @@ void WriteOp::count(size_t place, bool stand_in) {
     if (!stand_in) owners_.count(place);
 }
 
-/// Only owners can tell that another coordinator has written the key. So stand-ins count once the owners that
-/// are still awaited can't meet the level, but not while one of them objects or after one has reported a race.
+/// Only the key's own replicas can detect a write by another coordinator. Fallback replicas therefore count only
+/// if the awaited replicas are too few for the level, and no replica has reported a race or given an answer
+/// that may hide one.
 bool WriteOp::is_met() const {
     if (owners_.met()) return true;
     if (!quorum_.met() || std::ranges::any_of(targets_, &Target::raced)) return false;
@@ -138,8 +139,8 @@ bool WriteOp::is_met() const {
     return !expected.met() && begun_.doubts == peers_.fencing.times_fenced() && !is_of_older_ring();
 }
 
-/// Until a majority of the owners has the write, the others could give its result to another client. So an
-/// owner that still answers probes is awaited, however slow it is and even if its disk hangs.
+/// Until a majority of the key's replicas has the write, the others could give its result to another client. The
+/// write therefore waits for a replica that still answers probes, even if that replica is slow or its disk hangs.
 bool WriteOp::is_awaited(const Target& owner) const {
     if (owner.waiting && !hedged_) return true;
     Quorum majority(*plan_, Consistency::local_quorum, true);

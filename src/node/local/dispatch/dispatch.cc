@@ -312,7 +312,7 @@ Outcome retry_walk(WorkerCore& worker, ClientCore& client, const Prepared& comma
     return start_fetch(worker, client);
 }
 
-/// After the last two, nothing is changed or replied.
+/// With `needs_disk` or `needs_replicas`, the command has changed nothing and written no reply.
 enum class RowEnd : uint8_t { done, needs_disk, needs_replicas };
 
 /// Runs the row, unless it needs pages that are on disk, or damaged and to be had from other replicas.
