@@ -451,6 +451,7 @@ Result<void> Node::load() {
     core_->loaded_keys = report->keys;
     if (core_->cluster != nullptr) {
         if (auto loaded = load_cluster(report->unreadable_ranges != 0); !loaded) return loaded;
+        for (const SlotId slot : report->slots_of_lost_pages) core_->cluster->lost_records.report_page(slot);
     }
     parts_->faces.backup_access()->start(report->unreadable_ranges != 0);
     log_notice("{} keys found in {}", core_->loaded_keys.load(), core_->config.text("dir"));

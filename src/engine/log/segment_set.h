@@ -98,6 +98,7 @@ struct RecoveryReport {
     uint64_t unreadable_ranges = 0;     // not even a header could be read
     uint64_t truncated_bytes = 0;       // of a torn tail
     std::vector<std::string> messages;  // file, offset and what, for the log
+    std::vector<SlotId> slots_of_lost_pages;  // one for each page that couldn't be rebuilt
     /// logical -> physical database
     std::vector<DbId> databases;
     std::vector<Lsn> flushed_at;  // by physical database: its last flush record, or 0

@@ -173,6 +173,7 @@ Result<void> Checkpointer::redo(RecoveryReport& report) {
         report.keys += is_live_key ? 1 : 0;
         if (page.record == nullptr) {
             if (is_live_key) install_lost_key(wanted);
+            if (holds_pages(wanted.db)) report.slots_of_lost_pages.push_back(wanted.slot);
             lost += is_live_key || holds_pages(wanted.db) ? 1 : 0;
             segments_of_lost_pages_.push_back(wanted.image_segment);
             continue;

@@ -2,6 +2,8 @@
 // know whether this copy still depends on it. It is *written off* once its shard has been recounted without
 // it and has begun to catch up (keyspace/entries/damaged_copy.h).
 //
+// Pages that recovery couldn't rebuild don't show their keys either, so their slots wait here for a repair.
+//
 // Thread rule: any thread.
 #pragma once
 
@@ -10,11 +12,14 @@
 #include <set>
 #include <utility>
 
+#include "base/types.h"
+
 namespace torc {
 
 class LostRecords {
   public:
     using Addresses = std::set<uint64_t>;  // LogAddress::units
+    using Slots = std::set<SlotId>;
 
     /// Asks for the record's repair. Returns false instead if it is written off.
     bool report(uint64_t address) {
@@ -33,9 +38,19 @@ class LostRecords {
         reported_.erase(address);
     }
 
+    void report_page(SlotId slot) {
+        const std::lock_guard guard(mutex_);
+        slots_.insert(slot);
+    }
+    Slots take_slots_of_pages() {
+        const std::lock_guard guard(mutex_);
+        return std::exchange(slots_, {});
+    }
+
   private:
     std::mutex mutex_;
     Addresses reported_, written_off_;
+    Slots slots_;
 };
 
 }  // namespace torc

@@ -106,29 +106,54 @@ void catch_up_after_loss(CellStore& cells, ShardId shard, int64_t now_ms) {
     cells.store().commit(batch);
 }
 
+/// Does nothing if the key and its pages are sound, or if this is the only copy. The shard's lock is held.
+void drop_if_damaged(CellStore& cells, const RingTable& ring, const KeyRef& key, int64_t now_ms) {
+    ClusterCore& cluster = cells.cluster();
+    const ShardId shard = key.shard();
+    const bool is_linearizable = is_linearizable_cell(ring, key.bytes);
+    const auto is_other = [&](NodeId owner) { return owner != cluster.self; };
+    if (std::ranges::none_of(ring.owners(shard), is_other)) return;
+    if (!is_linearizable && cluster.placement.copies(key.bytes) == 1) return;
+    WriteBatch batch;
+    cells.store().begin(batch, now_ms);
+    const bool has_dropped = drop_damaged_records(cells, batch, key) || drop_damaged_pages(cells, batch, key);
+    if (has_dropped && (ring.owns(cluster.self, shard) || ring.will_own(cluster.self, shard))) {
+        if (is_linearizable) {
+            log_warning(
+                "A linearizable key in slot {} is damaged: this node's copy will be repaired from the "
+                "leader's",
+                key.slot);
+            give_up_group(cells, batch, ring.state().has_one_group ? kGroupOfAllShards : shard, shard);
+        } else {
+            log_warning("A value in slot {} is damaged: it is being restored from the other replicas",
+                        key.slot);
+        }
+        cluster.unsettle(shard);
+    }
+    cells.store().commit(batch);
+}
+
 }  // namespace
 
 void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms) {
+    const KeyRef key = make_key_ref(name, cells.store().hash_seed());
+    const std::lock_guard guard(cells.store().shard_lock(key.shard()));
+    const auto topology = cells.cluster().topology();
+    if (is_linearizable_cell(*topology->ring, name)) drop_if_damaged(cells, *topology->ring, key, now_ms);
+}
+
+void drop_values_with_lost_pages(CellStore cells, SlotId slot, int64_t now_ms) {
     Store& store = cells.store();
-    ClusterCore& cluster = cells.cluster();
-    const KeyRef key = make_key_ref(name, store.hash_seed());
-    const std::lock_guard guard(store.shard_lock(key.shard()));
-    const auto topology = cluster.topology();
-    const RingTable& ring = *topology->ring;
-    const auto is_other = [&](NodeId owner) { return owner != cluster.self; };
-    if (!is_linearizable_cell(ring, name) || std::ranges::none_of(ring.owners(key.shard()), is_other)) return;
-    WriteBatch batch;
-    store.begin(batch, now_ms);
-    const bool has_dropped = drop_damaged_records(cells, batch, key) || drop_damaged_pages(cells, batch, key);
-    if (has_dropped && (ring.owns(cluster.self, key.shard()) || ring.will_own(cluster.self, key.shard()))) {
-        log_warning(
-            "A linearizable key in slot {} is damaged: this node's copy will be repaired from the leader's",
-            key.slot);
-        give_up_group(cells, batch, ring.state().has_one_group ? kGroupOfAllShards : key.shard(),
-                      key.shard());
-        cluster.unsettle(key.shard());
-    }
-    store.commit(batch);
+    const std::lock_guard guard(store.shard_lock(shard_of(slot)));
+    std::vector<std::string> names;
+    // After a failed read, the command that misses the page starts its repair.
+    (void)KeyCursor(store).walk_slot(slot, [&](const WalkedKey& key) {
+        if (key.is_sound() && CellView::parse(key.value) && is_paged_cell(key.value))
+            names.emplace_back(key.key);
+    });
+    const auto topology = cells.cluster().topology();
+    for (const std::string& name : names)
+        drop_if_damaged(cells, *topology->ring, make_key_ref(name, store.hash_seed()), now_ms);
 }
 
 void uncount_lost_cells(CellStore cells, ShardId shard) {

@@ -1,5 +1,5 @@
-// Repair of a linearizable key whose record or pages are damaged. Only a state transfer may replace it, so
-// the node drops the key and gives up its copy of the group.
+// Gives up the damaged parts of this node's copy, so that the other replicas restore them. Only a state
+// transfer may replace a linearizable key, so for such a key the node also gives up its copy of the group.
 //
 // Thread rule: a thread that may block, and holds no shard lock.
 #pragma once
@@ -16,6 +16,10 @@ namespace torc {
 /// Reads the cell and all its pages. It does nothing if they are sound, if the key isn't linearizable, or if
 /// no other node owns it.
 void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms);
+
+/// Reads the pages of all values in the slot. It drops each value that lacks one and that another node keeps
+/// too, and the shard then catches up.
+void drop_values_with_lost_pages(CellStore cells, SlotId slot, int64_t now_ms);
 
 /// Recounts the shard, with its lock held, after a block of its table was lost. Its trees then differ from
 /// those of every other copy. Changes nothing if the disk fails.

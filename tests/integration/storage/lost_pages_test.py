@@ -4,13 +4,14 @@
 """
 import pathlib
 import sys
-import time
 import unittest
 
 from harness.client import checked
 from harness.cluster import PATIENT, three_nodes
+from harness.wait import wait_for
 
 SERVER = None
+VALUES = [b"value"] * 2000
 
 
 def damage_log(node, text):
@@ -24,21 +25,41 @@ def damage_log(node, text):
 class Leaderless(unittest.TestCase):
     options = ()
 
-    def test_the_first_command_on_a_lost_page_gets_no_error(self):
-        with three_nodes(SERVER, *PATIENT, "--cluster-coordinators", "one", *self.options) as cluster:
+    def cluster(self):
+        return three_nodes(SERVER, *PATIENT, "--cluster-coordinators", "one", *self.options)
+
+    def lose_a_page(self, victim):
+        """Kills the node, and damages a change in its log that a later change of the same page depends on."""
+        with victim.client() as client:
+            checked(client.pipeline([("HSET", "hash", f"f{n}", value) for n, value in enumerate(VALUES)], 200))
+            client.call("HSET", "hash", "f77", "damaged-value")
+            client.call("HSET", "hash", "f77", "value")
+        victim.kill()
+        self.assertEqual(damage_log(victim, b"damaged-value"), 1)
+
+    def test_the_value_is_repaired_before_a_script_reads_it(self):
+        with self.cluster() as cluster:
             victim = cluster.coordinator()
-            with victim.client() as client:
-                checked(client.pipeline([("HSET", "hash", f"f{number}", "value") for number in range(2000)], 200))
-                # The second change of the page can't be replayed without the first.
-                client.call("HSET", "hash", "f77", "damaged-value")
-                client.call("HSET", "hash", "f77", "value")
-            victim.kill()
-            self.assertEqual(damage_log(victim, b"damaged-value"), 1)
+            self.lose_a_page(victim)
+            victim.start().wait_ready()
+            wait_for("the node finds the damage", lambda: " is damaged: " in pathlib.Path(victim.log).read_text())
+            cluster.wait_settled()
+            for node in (victim, *cluster.nodes):
+                self.assertEqual(node.call("EVAL", "return redis.call('HVALS', KEYS[1])", 1, "hash"), VALUES)
+
+    def test_while_a_member_is_down_a_command_fetches_the_value(self):
+        with self.cluster() as cluster:
+            cluster.add()
+            cluster.wait_settled()
+            victim = cluster.coordinator()
+            replicas = {replica[1] for replica in victim.call("CLUSTER", "SLOTS")[0][2:]}
+            (bystander,) = (node for node in cluster.nodes if node.port not in replicas)
+            self.lose_a_page(victim)
+            bystander.kill()
             victim.start().wait_ready()
             cluster.wait_settled()
-            time.sleep(2)  # until it is back in charge of its keys, and answers from its own copy
-            for node in (victim, *cluster.nodes):
-                self.assertEqual(node.call("HVALS", "hash"), [b"value"] * 2000)
+            wait_for("the node coordinates again", lambda: cluster.coordinator() is victim)
+            self.assertEqual(victim.call("HVALS", "hash"), VALUES)
 
 
 class Linearizable(Leaderless):

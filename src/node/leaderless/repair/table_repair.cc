@@ -20,7 +20,9 @@ constexpr unsigned kCollectionsPerLook = 4;
 void TableRepair::on_timer() {
     const LocalReplica& local = peers_.local;
     const int64_t now_ms = peers_.clock.now_ms();
-    if (now_ms < next_look_ms_ || local.is_loading()) return;
+    if (local.is_loading()) return;
+    if (local.thread() == 0 && !has_repaired_pages_) repair_lost_pages();
+    if (now_ms < next_look_ms_) return;
     next_look_ms_ = now_ms + kLookForDamageMs;
     if (local.thread() == 0) repair_lost_records();
     if (!local.store().has_tables()) return;
@@ -30,11 +32,25 @@ void TableRepair::on_timer() {
         if (local.store().is_table_damaged(static_cast<ShardId>(shard))) repair(static_cast<ShardId>(shard));
 }
 
-/// The key of a lost record may be on only one other replica, so all members must be up.
+/// What this node has lost may be on only one other replica, so all members must be up.
+bool TableRepair::may_drop_damage() const {
+    return peers_.plans.topology().everybody_is_up(peers_.cluster.self) && peers_.local.log_takes_more();
+}
+
+/// It doesn't wait for the next look, because a script that misses a page can't wait for the repair.
+void TableRepair::repair_lost_pages() {
+    if (!may_drop_damage()) return;
+    has_repaired_pages_ = true;
+    LostRecords::Slots slots = peers_.cluster.lost_records.take_slots_of_pages();
+    if (slots.empty()) return;
+    peers_.local.host().run_blocking([cells = CellStore(peers_.local.store(), peers_.cluster),
+                                      slots = std::move(slots), now_ms = peers_.local.wall_ms()] {
+        for (const SlotId slot : slots) drop_values_with_lost_pages(cells, slot, now_ms);
+    });
+}
+
 void TableRepair::repair_lost_records() {
-    if (!write_off_task_.expired() || !peers_.plans.topology().everybody_is_up(peers_.cluster.self) ||
-        !peers_.local.log_takes_more())
-        return;
+    if (!write_off_task_.expired() || !may_drop_damage()) return;
     const auto reported =
         std::make_shared<LostRecords::Addresses>(peers_.cluster.lost_records.take_reported());
     if (reported->empty()) return;

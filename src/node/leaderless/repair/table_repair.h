@@ -3,7 +3,8 @@
 // damaged, and not as absent, so no quorum relies on this copy. Then the damage is forgotten and the shard
 // recounted. A shard without another owner is marked as stranded instead (control/levels/joint_move.h).
 //
-// It also starts the repair of the log records that walks have found without a readable key.
+// It also starts the repair of the log records that walks have found without a readable key, and of the
+// values whose pages recovery couldn't rebuild.
 //
 // Thread rule: its worker's, with no shard lock held. It serves that worker's share of the shards.
 #pragma once
@@ -39,6 +40,8 @@ class TableRepair {
         std::vector<std::string> lacking_pages;  // the worker's once the flag is set
     };
 
+    bool may_drop_damage() const;
+    void repair_lost_pages();
     void repair_lost_records();
     void repair(ShardId shard);
     void start_forgetting(ShardId shard);
@@ -50,6 +53,7 @@ class TableRepair {
     std::map<ShardId, std::shared_ptr<Progress>> under_way_;
     std::weak_ptr<void> write_off_task_;  // expires when the task has ended
     int64_t next_look_ms_ = 0;
+    bool has_repaired_pages_ = false;  // only a start finds lost pages
 };
 
 }  // namespace torc

@@ -30,6 +30,12 @@ bool counts_own_copy(const CommandSpec& spec) {
     return (spec.flags & (kReadonly | kNeedsOwnCopy)) != 0;
 }
 
+/// True if the command may wait until the other replicas have repaired this node's copy.
+bool may_ask_others(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, ShardId shard) {
+    return worker.coordinator != nullptr && (spec.flags & kInternal) == 0 &&
+           worker.coordinator->may_ask_others(client, shard);
+}
+
 /// A linearizable key that other nodes have is neither dropped nor passed by here: the group's copy has to be
 /// given up first (keyspace/entries/damaged_copy.h). Returns false for any other key.
 bool refuse_damaged_linearizable(WorkerCore& worker, ClientCore& client, const KeyRef& key) {
@@ -58,15 +64,13 @@ bool replaces_first_key(WorkerCore& worker, const Prepared& command) {
 Fetched meet_damage(WorkerCore& worker, ClientCore& client, const Prepared& command,
                     const ColdFetch::Key& key, const KeyRef& at) {
     const CommandSpec& spec = *command.spec;
+    if (may_ask_others(worker, client, spec, at.shard())) return Fetched::damaged;
     if (holds_pages(key.db)) {
-        if (worker.coordinator != nullptr && (spec.flags & kInternal) == 0 && worker.coordinator->may_ask_others(client, at.shard()))
-            return Fetched::damaged;
         refuse_for_damaged_page(worker, client);
         return Fetched::refused;
     }
     const bool others_have_it = worker.coordinator != nullptr && worker.coordinator->has_others(at.shard());
     if (others_have_it && (spec.flags & kInternal) == 0) {
-        if (worker.coordinator->may_ask_others(client, at.shard())) return Fetched::damaged;
         client.reply.error("CORRUPT this node's copy of the key is damaged; see `torc check`");
         return Fetched::refused;
     }
@@ -105,8 +109,8 @@ Fetched meet_read_error(WorkerCore& worker, ClientCore& client, const CommandSpe
 }  // namespace
 
 bool may_wait_for_sound_pages(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
-    return worker.coordinator != nullptr && (spec.flags & (kInternal | kRunsCommands)) == 0 && !spans_keyspace(spec) &&
-           !worker.run.known.empty() && worker.coordinator->may_ask_others(client, worker.run.known.front().shard());
+    return (spec.flags & kRunsCommands) == 0 && !spans_keyspace(spec) && !worker.run.known.empty() &&
+           may_ask_others(worker, client, spec, worker.run.known.front().shard());
 }
 
 void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client) {
@@ -143,9 +147,7 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
             // header.
             const Lookup now = worker.run.store.lookup_except(key.db, at, client.fetch.not_these());
             if (now.state == Lookup::State::cold && now.address == key.address) {
-                if (worker.coordinator != nullptr && (spec.flags & kInternal) == 0 &&
-                    worker.coordinator->may_ask_others(client, at.shard()))
-                    return Fetched::damaged;
+                if (may_ask_others(worker, client, spec, at.shard())) return Fetched::damaged;
                 if (!holds_pages(key.db) && refuse_damaged_linearizable(worker, client, at)) return Fetched::refused;
                 if ((spec.flags & kWrite) == 0 || (spec.flags & kNeedsOwnCopy) != 0) {
                     client.reply.error(
