@@ -7,6 +7,7 @@
 
 namespace torc {
 
+inline constexpr std::string_view kNotInACluster = "CLUSTERDOWN This node has not joined a cluster yet";
 inline constexpr std::string_view kKeyOfOtherLevel =
     "ERR A script or transaction can't use both linearizable and leaderless keys";
 inline constexpr std::string_view kMixedLevels =

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "commands/args.h"
+#include "keyspace/key_refused.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/cluster_hooks.h"
 #include "node/local/core/worker_core.h"
@@ -32,8 +33,6 @@ struct RouteInput {
         return Routed::wait;
     }
 };
-
-inline constexpr std::string_view kNotInACluster = "CLUSTERDOWN This node has not joined a cluster yet";
 
 /// The local copy has at most some hints of such a shard, and can't stand in for it.
 inline Routed refuse_without_replica(const RouteInput& in, ShardId shard) {

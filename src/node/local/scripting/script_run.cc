@@ -36,7 +36,6 @@ namespace {
 
 constexpr const char* kKilled = "ERR Script killed by user with SCRIPT KILL...";
 constexpr const char* kRunsAgain = "ERR Script ended: it runs again when all its keys can be used";
-constexpr const char* kNotJoined = "CLUSTERDOWN This node has not joined a cluster yet";
 constexpr const char* kTooLongForCluster =
     "ERR Script killed: the other nodes of a cluster wait for it for 60 s at most";
 
@@ -151,7 +150,7 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     const RingTable& ring = *client_.worker.coordinator->topology().ring;
     if (spans_keyspace(spec)) {
         if (!walks_keys(spec)) return kWalks;
-        if (ring.state().members.empty()) return kNotJoined;
+        if (ring.state().members.empty()) return std::string(kNotInACluster);
         const bool has_all_keys =
             client_.worker.run.is_linearizable ? ring.state().has_one_group : ring.decides_as_one();
         if (!has_all_keys) return refuse_other_slots(kWalks);
@@ -160,7 +159,7 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     std::vector<KeyPosition>& positions = client_.worker.key_positions;
     positions.clear();
     if (!find_keys(spec, words, positions)) return {};
-    if (ring.state().members.empty()) return kNotJoined;
+    if (ring.state().members.empty()) return std::string(kNotInACluster);
     const std::vector<KeyRef>& declared = client_.worker.run.known;
     const auto key_at = [words](const KeyPosition& position) {
         return words[static_cast<size_t>(position.index)];
