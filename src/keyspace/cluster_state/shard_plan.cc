@@ -155,6 +155,17 @@ Quorum::Quorum(const ShardPlan& plan, Consistency level, bool writes) {
     if (writes && owners != next_owners) add(plan, level, next_owners, local);
 }
 
+Quorum Quorum::after_move(const ShardPlan& plan, Consistency level) {
+    uint32_t next_owners = 0, local = 0;
+    for (size_t i = 0; i < plan.replicas.size(); ++i) {
+        next_owners |= uint32_t{plan.replicas[i].next_owner} << i;
+        local |= uint32_t{plan.replicas[i].local} << i;
+    }
+    Quorum quorum;
+    quorum.add(plan, level, next_owners, local);
+    return quorum;
+}
+
 void Quorum::add(const ShardPlan& plan, Consistency level, uint32_t members, uint32_t local) {
     const auto majority = [](uint32_t of) { return static_cast<unsigned>(std::popcount(of)) / 2 + 1; };
     if (members == 0) return;

@@ -81,6 +81,8 @@ class Quorum {
     Quorum() = default;
     /// `writes`: while the ring moves, in both preference lists.
     Quorum(const ShardPlan& plan, Consistency level, bool writes);
+    /// The quorum that a read needs once the ring's move is finished.
+    static Quorum after_move(const ShardPlan& plan, Consistency level);
 
     /// The replica at this place of the plan has answered (or a stand-in for it).
     void count(size_t replica) { have_ |= 1u << replica; }

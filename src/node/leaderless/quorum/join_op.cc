@@ -7,6 +7,7 @@
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/leaderless/quorum/next_quorums.h"
+#include "node/leaderless/quorum/write_op.h"
 #include "node/leaderless/transfer/reconciler.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/paused_clients.h"
@@ -128,7 +129,7 @@ bool JoinOp::ask_replicas() {
         for (const Answer& answer : answers_) reachable.count(answer.place);
         if (!overlaps_former_quorums(reachable)) return finish(false);
     }
-    if (answers_.empty()) {
+    if (answers_.empty() && !add_next_owners()) {
         if (former_.empty() || terms_.own_damaged) return finish(met());
         merge();
         return false;
@@ -153,13 +154,15 @@ bool JoinOp::lacks_next_owner() const {
 }
 
 /// A new replica may have much to be repaired, so it is asked only in place of a replica that stays and is late.
-void JoinOp::add_next_owners() {
-    constexpr int64_t kLateNs = 150'000'000;
-    const bool is_late = peers_.clock.now_ns() - born_ns_ >= kLateNs ||
+/// Returns true if it has added a replica to ask.
+bool JoinOp::add_next_owners() {
+    if (!quorum_.met() || !lacks_next_owner()) return false;
+    const bool is_late = (peers_.clock.now_ns() - born_ns_) / 1'000'000 >= WriteOp::kSilenceMs ||
                          std::ranges::none_of(answers_, [this](const Answer& answer) {
                              return answer.waiting && plan_->replicas[answer.place].alive;
                          });
-    if (!is_late || !quorum_.met() || !lacks_next_owner()) return;
+    if (!is_late) return false;
+    const size_t known = answers_.size();
     for (size_t i = plan_->owners; i < plan_->replicas.size(); ++i) {
         const Replica& replica = plan_->replicas[i];
         if (replica.self)
@@ -167,6 +170,7 @@ void JoinOp::add_next_owners() {
         else if (replica.usable && answer_of(replica.id) == nullptr)
             answers_.push_back({replica.id, i, false, false, {}});
     }
+    return answers_.size() != known;
 }
 
 /// Whoever hasn't answered and isn't being waited for: its link wasn't up yet, or has broken.
@@ -244,11 +248,7 @@ bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
         merge();
         return false;
     }
-    if (lacks_next_owner()) {
-        const size_t known = answers_.size();
-        add_next_owners();
-        if (answers_.size() != known) ask();
-    }
+    if (add_next_owners()) ask();
     // Too few, and nobody is left to wait for; before the deadline a lost one may come back.
     const bool nobody_left = std::ranges::none_of(answers_, &Answer::waiting);
     if (nobody_left && !terms_.must && quorum_.answers() > (plan_->self_owns() ? 1u : 0u)) merge();

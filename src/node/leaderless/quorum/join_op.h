@@ -69,7 +69,7 @@ class JoinOp final : public BusOp {
     void find_needed_former_replicas();
     bool overlaps_former_quorums(const Quorum& answered) const;
     bool lacks_next_owner() const;
-    void add_next_owners();
+    bool add_next_owners();
     bool ask_former_replicas();
     bool on_former_reply(NodeId from, std::string_view changes);
     bool ask_replicas();

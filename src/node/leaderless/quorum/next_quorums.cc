@@ -7,14 +7,21 @@ namespace torc {
 bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quorum& answered) {
     const auto stays = [](const Replica& replica) { return replica.owner && replica.next_owner; };
     if (level == Consistency::one || std::ranges::all_of(plan.replicas, stays)) return true;
-    ShardPlan next = plan;
-    for (Replica& replica : next.replicas) replica.owner = replica.next_owner;
-    Quorum unanswered(next, level, false), newcomers = unanswered;
+    Quorum unanswered = Quorum::after_move(plan, level), new_and_down = unanswered;
     for (size_t place = 0; place < plan.replicas.size(); ++place) {
+        const Replica& replica = plan.replicas[place];
         if (!answered.counted(place)) unanswered.count(place);
-        if (!plan.replicas[place].owner) newcomers.count(place);
+        if (!replica.owner && !replica.usable) new_and_down.count(place);
     }
-    return !unanswered.met() || newcomers.met();
+    return !unanswered.met() || new_and_down.met();
+}
+
+bool reads_only_own_copy(const ShardPlan& plan, Consistency level) {
+    if (plan.owners != 1 || !plan.self_owns()) return false;
+    if (plan.replicas.size() == 1) return true;
+    Quorum own;
+    own.count(static_cast<size_t>(plan.self));
+    return overlaps_next_quorums(plan, level, own);
 }
 
 }  // namespace torc

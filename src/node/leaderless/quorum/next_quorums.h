@@ -10,7 +10,10 @@
 namespace torc {
 
 /// True if every read quorum of the next replicas includes one that `answered` counts. Also true at level
-/// `one`, and if too few replicas stay for that, since every read would then depend on the new ones.
+/// `one`, and if a quorum of them is new and declared down: those catch up again before the move can finish.
 bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quorum& answered);
+
+/// True if this node is the only replica, and no next replica has to confirm its reads.
+bool reads_only_own_copy(const ShardPlan& plan, Consistency level);
 
 }  // namespace torc

@@ -10,6 +10,7 @@
 #include "commands/command_table.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/leaderless/quorum/digest_op.h"
+#include "node/leaderless/quorum/next_quorums.h"
 #include "node/leaderless/quorum/read_group.h"
 #include "node/leaderless/quorum/write_group.h"
 #include "node/local/clients/cluster_client.h"
@@ -247,7 +248,7 @@ void Replicator::check_read(ClientCore& client, const CommandSpec& spec, Args ar
         level = Consistency::quorum;  // all have answered
     const ShardPlan& plan =
         peers_.plans.plan(keys.front().shard(), peers_.cluster.placement.most(keys, &KeyRef::bytes));
-    if (level == Consistency::one || plan.owners <= 1 || !plan.self_owns())
+    if (level == Consistency::one || !plan.self_owns() || reads_only_own_copy(plan, level))
         return count_local_read(client, level);
     const LeaseHolder::Check lease = peers_.leases.check(client, level);
     unleased_.clear();

@@ -11,12 +11,14 @@ namespace {
 /// D joins and takes C's place among the replicas of a key that this node coordinates. The key is absent.
 class ReadsDuringAMove : public ClusterFixture {
   protected:
-    void SetUp() override {
-        start_cluster({kB, kC});
+    void SetUp() override { begin_move(3); }
+    void begin_move(uint32_t copies) {
+        start_cluster({kB, kC}, {}, copies);
         client_ = &connect();
         ring = begin_join(ring, member(kD)).value_or(ring);
         const RingTable table(ring);
-        for (int n = 0; key_.empty() || table.will_own(kC, shard_of_key(key_)); ++n)
+        const NodeId leaving = copies == 1 ? self : kC;
+        for (int n = 0; key_.empty() || table.will_own(leaving, shard_of_key(key_)); ++n)
             key_ = key_with_owners({self}, "k" + std::to_string(n) + "-");
         alive(kD);
         publish();
@@ -63,13 +65,39 @@ TEST_F(ReadsDuringAMove, SoDoesARepair) {
     EXPECT_EQ(client_->take(), "$-1\r\n");
 }
 
-TEST(NextQuorums, ASingleCopyIsReadWithoutItsSuccessor) {
-    ShardPlan plan;
-    plan.replicas = {{.id = 1, .owner = true}, {.id = 2, .next_owner = true}};
-    plan.owners = 1;
-    Quorum answered(plan, Consistency::quorum, false);
-    answered.count(0);
-    EXPECT_TRUE(overlaps_next_quorums(plan, Consistency::quorum, answered));
+/// D takes this node's place as the key's only replica.
+class ReadsWhileTheOnlyCopyMoves : public ReadsDuringAMove {
+  protected:
+    void SetUp() override { begin_move(1); }
+};
+
+TEST_F(ReadsWhileTheOnlyCopyMoves, TheNewReplicaConfirmsThem) {
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    confirm(kD);
+    EXPECT_EQ(client_->take(), "$-1\r\n");
+}
+
+TEST_F(ReadsWhileTheOnlyCopyMoves, AWriteInDoubtIsShownOnlyWhenTheNewReplicaHasIt) {
+    (void)(*client_)("SET " + key_ + " doubted");
+    pass_deadline();
+    ASSERT_THAT(client_->take(), testing::StartsWith("-INDOUBT"));
+    (void)sent_to(kD, BusKind::merge);
+
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    confirm(kD);
+    confirm(kD);
+    const std::vector<Sent> repairs = sent_to(kD, BusKind::merge);
+    ASSERT_THAT(repairs, testing::SizeIs(1));
+    EXPECT_THAT(repairs[0].body, testing::HasSubstr("doubted"));
+    EXPECT_EQ(client_->take(), "");
+    answer(kD, AckMessage{repairs[0].op(), BusStatus::done});
+    EXPECT_EQ(client_->take(), "$7\r\ndoubted\r\n");
+}
+
+TEST_F(ReadsWhileTheOnlyCopyMoves, ANewReplicaThatIsDownIsNotAsked) {
+    alive(kD, Liveness::down);
+    publish();
+    EXPECT_EQ((*client_)("GET " + key_), "$-1\r\n");
 }
 
 }  // namespace
