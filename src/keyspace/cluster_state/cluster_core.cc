@@ -70,6 +70,9 @@ void ClusterCore::publish(std::shared_ptr<Topology> topology) {
     topology->version = topology_->version + 1;
     const uint64_t version = topology->version;
     if (topology->ring->state().cluster_id != topology_->ring->state().cluster_id) epoch_heard_.store(0);
+    // A node that starts during a move doesn't know when that began.
+    const RingState& earlier = topology_->ring->state();
+    topology->before_move = earlier.move || earlier.members.empty() ? topology_->before_move : stamps.last();
     topology_ = std::move(topology);
     version_.store(version, std::memory_order_release);
 }

@@ -101,6 +101,7 @@ struct Topology {
     HandoverStage handover = HandoverStage::none;
     bool has_disk_faults = false;  // some peer's disk isn't healthy
     bool is_ring_synced = true;    // otherwise a crash brings an older ring back
+    Stamp before_move = 0;         // this node's writes during the ring's move have later stamps; set by publish()
 
     bool has_stepped_down() const { return handover >= HandoverStage::stepped_down; }
     const Peer* peer(NodeId id) const;

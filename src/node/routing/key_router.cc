@@ -13,7 +13,6 @@
 #include "keyspace/key_refused.h"
 #include "node/leaderless/quorum/digest_op.h"
 #include "node/leaderless/quorum/join_op.h"
-#include "node/leaderless/quorum/next_quorums.h"
 #include "node/leaderless/quorum/write_op.h"
 #include "node/leaderless/repair/catch_up.h"
 #include "node/local/clients/key_waits.h"
@@ -310,9 +309,9 @@ Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, Consist
     const ShardPlan& replicas = peers_.plans.plan(shard, copies_of_keys(in));
     const bool may_have_moved =
         !peers_.cluster.placement.is_plain() && (!peers_.cluster.settled(shard) || lacks_handoff(in));
-    const bool is_alone =
-        write ? replicas.owners == 1 && replicas.self_owns() : reads_only_own_copy(replicas, level);
-    if (is_alone && !may_have_moved) return Routed::here;
+    const bool repairs_next_owner = in.client.cluster.request.must_join && replicas.replicas.size() > 1;
+    if (replicas.owners == 1 && replicas.self_owns() && !may_have_moved && !repairs_next_owner)
+        return Routed::here;
     JoinTerms terms;
     // A write must find every earlier write that a majority has acknowledged.
     terms.level = write ? Consistency::quorum : level;

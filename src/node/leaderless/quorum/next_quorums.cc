@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "repl/cell/cell.h"
+
 namespace torc {
 
 bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quorum& answered) {
@@ -16,12 +18,12 @@ bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quoru
     return !unanswered.met() || new_and_down.met();
 }
 
-bool reads_only_own_copy(const ShardPlan& plan, Consistency level) {
-    if (plan.owners != 1 || !plan.self_owns()) return false;
-    if (plan.replicas.size() == 1) return true;
+bool next_owner_must_confirm(const ShardPlan& plan, Consistency level, std::string_view cell,
+                             Stamp before_move) {
+    if (cell.empty() || CellView::of_valid(cell).newest() <= before_move) return false;
     Quorum own;
     own.count(static_cast<size_t>(plan.self));
-    return overlaps_next_quorums(plan, level, own);
+    return !overlaps_next_quorums(plan, level, own);
 }
 
 }  // namespace torc

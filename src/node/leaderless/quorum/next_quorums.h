@@ -5,6 +5,8 @@
 // Thread rule: any thread.
 #pragma once
 
+#include <string_view>
+
 #include "keyspace/cluster_state/shard_plan.h"
 
 namespace torc {
@@ -13,7 +15,9 @@ namespace torc {
 /// `one`, and if a quorum of them is new and declared down: those catch up again before the move can finish.
 bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quorum& answered);
 
-/// True if this node is the only replica, and no next replica has to confirm its reads.
-bool reads_only_own_copy(const ShardPlan& plan, Consistency level);
+/// For a key whose only replica is this node. True if a next replica must confirm a read of `cell`, which is
+/// empty for an absent key. The move itself copies the writes up to Topology::before_move.
+bool next_owner_must_confirm(const ShardPlan& plan, Consistency level, std::string_view cell,
+                             Stamp before_move);
 
 }  // namespace torc

@@ -248,7 +248,12 @@ void Replicator::check_read(ClientCore& client, const CommandSpec& spec, Args ar
         level = Consistency::quorum;  // all have answered
     const ShardPlan& plan =
         peers_.plans.plan(keys.front().shard(), peers_.cluster.placement.most(keys, &KeyRef::bytes));
-    if (level == Consistency::one || !plan.self_owns() || reads_only_own_copy(plan, level))
+    if (level == Consistency::one || !plan.self_owns()) return count_local_read(client, level);
+    const auto needs_next_owner = [&](const KeyRef& key) {
+        return next_owner_must_confirm(plan, level, peers_.local.cells().cell(key.bytes),
+                                       peers_.plans.topology().before_move);
+    };
+    if (plan.owners == 1 && (plan.replicas.size() == 1 || std::ranges::none_of(keys, needs_next_owner)))
         return count_local_read(client, level);
     const LeaseHolder::Check lease = peers_.leases.check(client, level);
     unleased_.clear();

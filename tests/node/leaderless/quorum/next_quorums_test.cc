@@ -11,15 +11,21 @@ namespace {
 /// D joins and takes C's place among the replicas of a key that this node coordinates. The key is absent.
 class ReadsDuringAMove : public ClusterFixture {
   protected:
-    void SetUp() override { begin_move(3); }
-    void begin_move(uint32_t copies) {
+    void SetUp() override {
+        start_with(3);
+        begin_move();
+    }
+    void start_with(uint32_t copies) {
         start_cluster({kB, kC}, {}, copies);
         client_ = &connect();
-        ring = begin_join(ring, member(kD)).value_or(ring);
-        const RingTable table(ring);
+        moving_ = begin_join(ring, member(kD)).value_or(ring);
+        const RingTable table(moving_);
         const NodeId leaving = copies == 1 ? self : kC;
         for (int n = 0; key_.empty() || table.will_own(leaving, shard_of_key(key_)); ++n)
             key_ = key_with_owners({self}, "k" + std::to_string(n) + "-");
+    }
+    void begin_move() {
+        ring = moving_;
         alive(kD);
         publish();
         link(kD);
@@ -36,6 +42,7 @@ class ReadsDuringAMove : public ClusterFixture {
     }
 
     Connection* client_ = nullptr;
+    RingState moving_;
     std::string key_;
 };
 
@@ -65,39 +72,51 @@ TEST_F(ReadsDuringAMove, SoDoesARepair) {
     EXPECT_EQ(client_->take(), "$-1\r\n");
 }
 
-/// D takes this node's place as the key's only replica.
+/// D takes this node's place as the only replica of a key that was set before the move.
 class ReadsWhileTheOnlyCopyMoves : public ReadsDuringAMove {
   protected:
-    void SetUp() override { begin_move(1); }
+    void SetUp() override {
+        start_with(1);
+        ASSERT_EQ((*client_)("SET " + key_ + " old"), "+OK\r\n");
+        begin_move();
+    }
+    void write_in_doubt(const std::string& command) {
+        (void)(*client_)(command);
+        pass_deadline();
+        ASSERT_THAT(client_->take(), testing::StartsWith("-INDOUBT"));
+        (void)sent_to(kD);
+    }
+    /// Plays a D that lacks the key, and returns the reply that follows D's repair.
+    std::string read_with_repair() {
+        EXPECT_EQ((*client_)("GET " + key_), "");
+        confirm(kD);
+        confirm(kD);
+        EXPECT_EQ(client_->take(), "");
+        for (const Sent& repair : sent_to(kD, BusKind::merge)) answer(kD, AckMessage{repair.op()});
+        return client_->take();
+    }
 };
 
-TEST_F(ReadsWhileTheOnlyCopyMoves, TheNewReplicaConfirmsThem) {
-    EXPECT_EQ((*client_)("GET " + key_), "");
-    confirm(kD);
-    EXPECT_EQ(client_->take(), "$-1\r\n");
+TEST_F(ReadsWhileTheOnlyCopyMoves, AnEarlierWriteIsShownAtOnce) {
+    EXPECT_EQ((*client_)("GET " + key_), "$3\r\nold\r\n");
 }
 
-TEST_F(ReadsWhileTheOnlyCopyMoves, AWriteInDoubtIsShownOnlyWhenTheNewReplicaHasIt) {
-    (void)(*client_)("SET " + key_ + " doubted");
-    pass_deadline();
-    ASSERT_THAT(client_->take(), testing::StartsWith("-INDOUBT"));
-    (void)sent_to(kD, BusKind::merge);
+TEST_F(ReadsWhileTheOnlyCopyMoves, AWriteInDoubtIsShownOnceTheNewReplicaHasIt) {
+    write_in_doubt("SET " + key_ + " new");
+    publish();
+    EXPECT_EQ(read_with_repair(), "$3\r\nnew\r\n");
+}
 
-    EXPECT_EQ((*client_)("GET " + key_), "");
-    confirm(kD);
-    confirm(kD);
-    const std::vector<Sent> repairs = sent_to(kD, BusKind::merge);
-    ASSERT_THAT(repairs, testing::SizeIs(1));
-    EXPECT_THAT(repairs[0].body, testing::HasSubstr("doubted"));
-    EXPECT_EQ(client_->take(), "");
-    answer(kD, AckMessage{repairs[0].op(), BusStatus::done});
-    EXPECT_EQ(client_->take(), "$7\r\ndoubted\r\n");
+TEST_F(ReadsWhileTheOnlyCopyMoves, SoIsADeletion) {
+    write_in_doubt("DEL " + key_);
+    EXPECT_EQ(read_with_repair(), "$-1\r\n");
 }
 
 TEST_F(ReadsWhileTheOnlyCopyMoves, ANewReplicaThatIsDownIsNotAsked) {
+    write_in_doubt("SET " + key_ + " new");
     alive(kD, Liveness::down);
     publish();
-    EXPECT_EQ((*client_)("GET " + key_), "$-1\r\n");
+    EXPECT_EQ((*client_)("GET " + key_), "$3\r\nnew\r\n");
 }
 
 }  // namespace
