@@ -106,6 +106,9 @@ bool carries(const Load& load, const Demand& demand) {
 
 std::string why_so_many(const DataSize& data, const Demand& demand, unsigned nodes, unsigned min_nodes) {
     if (!demand.cluster) return "a single server, with no failover";
+    if (nodes == min_nodes && demand.replicas < kMinNodes)
+        return "the minimum for a cluster. With fewer than 3 copies, a node that is down takes keys out of "
+               "service";
     if (nodes == min_nodes)
         return fmt::format(
             "the minimum for {} copies of each key: with one node down, the others still have a majority",

@@ -37,6 +37,13 @@ TEST(ClusterSize, WithThreeNodesEachHasAll) {
     for (const Figure& one : size.figures) EXPECT_FALSE(one.reason.empty()) << one.name;
 }
 
+TEST(ClusterSize, FailoverIsPromisedOnlyFromThreeCopiesOn) {
+    for (const unsigned copies : {1U, 2U, 3U}) {
+        const ClusterSize size = size_cluster(some_data(), {.replicas = copies});
+        EXPECT_EQ(size.figures.front().reason.find("majority") != std::string::npos, copies == 3) << copies;
+    }
+}
+
 TEST(ClusterSize, TheAdvisedMachineSetsTheAdvisedLimitByItself) {
     const ClusterSize size = size_cluster(some_data(), {});
     const auto bytes = static_cast<uint64_t>(figure(size, "memory_per_node"));
