@@ -176,6 +176,8 @@ class Chart(unittest.TestCase):
         site.helm("lint", "--strict", CHART)
         for values, message in (("replicas=2", "at least 3"), ("replicas=0", "/replicas"), ("replica=3", "'replica'"),
                                 ("image.tag=latest", "name a version"), ("resources.limits.memory=null", "memory"),
+                                ("image.repository=localhost:5000/torc:1", "end in a tag"),
+                                ("replicas=257", "/replicas"), ("ioThreads=65", "/ioThreads"),
                                 ("resources.limits.memory=109Mi", "110Mi"), ("resources.limits.memory=4GB", "a unit"),
                                 ("tls.requireClientCertificates=true", "needs tls.secret"),
                                 ("backup.keep=week", "/backup/keep"), ("cluster.replicationFactor=5", "at least"),

@@ -11,9 +11,16 @@
 {{- if eq .Values.image.tag "latest" }}
 {{- fail "image.tag must name a version: with latest, a restarted pod could get another one than its peers" }}
 {{- end }}
-{{- /* Units that Kubernetes refuses or reads as thousandths, and amounts below 110Mi. */}}
-{{- if regexMatch "[Bbgm]$|^([0-9]{1,2}|10[0-9])Mi?$" (toString .Values.resources.limits.memory) }}
-{{- fail "resources.limits.memory must be at least 110Mi, with a unit such as Mi or Gi" }}
+{{- /* A colon before the last slash belongs to the registry's port. */}}
+{{- if regexMatch ":[^/]*$" .Values.image.repository }}
+{{- fail "image.repository must not end in a tag: give that as image.tag" }}
+{{- end }}
+{{- /* Kubernetes refuses these units, or reads them as thousandths. */}}
+{{- if regexMatch "[Bbgm]$" (toString .Values.resources.limits.memory) }}
+{{- fail "resources.limits.memory needs a unit such as Mi or Gi" }}
+{{- end }}
+{{- if regexMatch "^([0-9]{1,2}|10[0-9])Mi?$" (toString .Values.resources.limits.memory) }}
+{{- fail "resources.limits.memory must be at least 110Mi" }}
 {{- end }}
 {{- if and .Values.tls.requireClientCertificates (not .Values.tls.secret) }}
 {{- fail "tls.requireClientCertificates needs tls.secret" }}
@@ -26,6 +33,7 @@
 {{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- if ne $isCluster (contains "cluster-enabled yes" (toJson .spec.template)) }}
-{{- fail "A release can't change between one server and a cluster: install another, and restore a backup into it" }}
+{{- $remedy := ternary "uninstall, and install again under the same name. The keys stay" "install another release, and restore a backup into it" $isCluster }}
+{{- fail (printf "An upgrade can't change between one server and a cluster: %s" $remedy) }}
 {{- end }}
 {{- end }}
