@@ -66,6 +66,22 @@ TEST_F(Ceding, AForwardThatCameHereAllTheSameGoesOn) {
     EXPECT_EQ(answered(), "+OK\r\n");
 }
 
+TEST_F(Ceding, ARelayedFlushRunsHereWhenItsTargetIsSuspected) {
+    begin();
+    cede();
+    const std::string shard = std::to_string(shard_);
+    ask(forward({"flushshard", shard}));
+    (void)relayed();
+    peer(kC).ceded.reset(shard_);
+    alive(kC, Liveness::suspect);
+    publish();
+    for (int i = 0; i < 15; ++i) pass_ms(100);
+    const std::vector<Sent> replies = sent_to(kB, BusKind::forward_reply, false);
+    ASSERT_THAT(replies, SizeIs(1));
+    const auto reply = decode_forward_reply(replies.front().body);
+    EXPECT_TRUE(reply && reply->status == BusStatus::done && !reply->bytes.starts_with('-'));
+}
+
 TEST_F(Ceding, OneThatHasBeenRelayedEndsHere) {
     begin();
     cede();
