@@ -260,6 +260,10 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms, boo
     // Forgotten, and not yet heard of again: nobody would listen to it.
     const Member* const known = state_.membership.find(joiner);
     if (known == nullptr) return;
+    // The node to be replaced may have left the ring meanwhile, as it does when its join is aborted.
+    if (ring.member(step.node) == nullptr && state_.membership.find(step.node) != nullptr &&
+        !terms.has_own_keys)
+        step.kind = RingStep::Kind::join;
     std::string obstacle = obstacle_to_admission(joiner, terms);
     // A member that the operator has named comes first.
     const NodeId predecessor =
