@@ -150,6 +150,16 @@ TEST_P(KeyMoves, AListSurvivesACrashAtEachStep) {
     }
 }
 
+TEST_P(KeyMoves, ASilentReplicaHoldsAKeyOnlyUntilItIsDeclaredDown) {
+    ask(0, "RPUSH " + x_ + " a b");
+    begin_change();
+    run_steps(3);
+    isolate(4);
+    const int64_t began_us = cluster_.events.now_us();
+    EXPECT_EQ(ask(0, "RPUSH " + x_ + " c"), ":3\r\n");
+    EXPECT_LT(cluster_.events.now_us() - began_us, 3 * kS);
+}
+
 TEST_P(KeyMoves, AListSurvivesAPowerLossAtEachStep) {
     ask(0, "RPUSH " + x_ + " a b");
     for (int steps = 3; steps <= 5; ++steps) {

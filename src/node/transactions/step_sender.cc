@@ -114,19 +114,32 @@ StepPort::OnReply StepSender::after_sync(ShardId shard, StepPort::OnReply on_rep
             size_t awaited, synced;
         };
         const auto on_answer = [tally = std::make_shared<Tally>(replicas.size(), 0), owners = plan.owners,
-                                on_reply, reply](std::string_view answer) {
-            tally->synced += answer.starts_with('+') ? 1 : 0;
+                                on_reply, reply](bool is_synced) {
+            tally->synced += is_synced ? 1 : 0;
             if (--tally->awaited == 0)
                 on_reply(2 * tally->synced > owners ? reply : StepReply{StepStatus::in_doubt});
         };
-        for (const NodeId replica : replicas) {
-            ForwardedRequest request;
-            request.commands.add({kSyncLogCommand.name});
-            request.node = replica;
-            request.deadline_ms = peers_.clock.now_ms() + kMaxLogSyncMs;
-            send(std::move(request), on_answer);
-        }
+        for (const NodeId replica : replicas) ask_to_sync(replica, std::make_shared<OnSync>(on_answer));
     };
+}
+
+void StepSender::ask_to_sync(NodeId replica, const std::shared_ptr<OnSync>& pending) {
+    ForwardedRequest request;
+    request.commands.add({kSyncLogCommand.name});
+    request.node = replica;
+    request.deadline_ms = peers_.clock.now_ms() + kMaxLogSyncMs;
+    send(std::move(request), [pending](std::string_view answer) {
+        if (*pending) std::exchange(*pending, nullptr)(answer.starts_with('+'));
+    });
+    if (replica != peers_.cluster.self) give_up_when_down(replica, pending);
+}
+
+/// Clients wait for the moved keys meanwhile, so a silent replica must not get the time of a slow disk.
+void StepSender::give_up_when_down(NodeId replica, const std::shared_ptr<OnSync>& pending) {
+    if (!*pending || is_stopped_) return;
+    const Peer* const peer = peers_.plans.topology().peer(replica);
+    if (peer == nullptr || !peer->usable()) return std::exchange(*pending, nullptr)(false);
+    after_pause_.emplace_back([this, replica, pending] { give_up_when_down(replica, pending); });
 }
 
 void StepSender::ping(const AttemptId& attempt, std::function<void(Ping)> done) {

@@ -31,6 +31,9 @@ class StepSender {
     class Port;
 
     StepPort::OnReply after_sync(ShardId shard, StepPort::OnReply on_reply);
+    using OnSync = std::function<void(bool is_synced)>;  // called once, and then empty
+    void ask_to_sync(NodeId replica, const std::shared_ptr<OnSync>& pending);
+    void give_up_when_down(NodeId replica, const std::shared_ptr<OnSync>& pending);
     void send(ForwardedRequest request, std::function<void(std::string_view)> on_reply);
 
     PeerLayer& peers_;
