@@ -298,7 +298,19 @@ class LinearizableTrial {
                wait_for("the clients are not idle", [this] { return clients_.are_idle() ? "" : "no reply"; });
     }
 
+    /// Unlike CLUSTER FORGET, the nemesis doesn't wait for the disk, so a crash may have brought a removed
+    /// node back into the list. The members would then keep that node's abort marks for an hour.
+    void forget_removed_nodes() {
+        for (unsigned removed = 0; removed < cluster_.size(); ++removed) {
+            if (!cluster_.machine(removed).gone) continue;
+            for (unsigned member = 0; member < cluster_.size(); ++member)
+                if (cluster_.machine(member).serves())
+                    cluster_.machine(member).process->control().forget(cluster_.machine(removed).id);
+        }
+    }
+
     void check_replicas() {
+        forget_removed_nodes();
         wait_for("keys are still locked", [this] { return remaining_locks(cluster_); });
         if (const std::string why = unserved_shards(cluster_, kPrefix); !why.empty())
             wrong_.push_back("the cluster doesn't serve after it has recovered: " + why);
