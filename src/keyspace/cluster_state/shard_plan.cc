@@ -143,26 +143,36 @@ size_t ShardPlan::usable_owners() const {
                                              [](const Replica& replica) { return replica.usable; }));
 }
 
-Quorum::Quorum(const ShardPlan& plan, Consistency level, bool writes) {
+namespace {
+
+/// Sets of replicas, with one bit for each place in the plan.
+struct ReplicaMasks {
     uint32_t owners = 0, next_owners = 0, local = 0;
+};
+
+ReplicaMasks replica_masks(const ShardPlan& plan) {
+    ReplicaMasks masks;
     for (size_t i = 0; i < plan.replicas.size(); ++i) {
         const Replica& replica = plan.replicas[i];
-        owners |= uint32_t{replica.owner} << i;
-        next_owners |= uint32_t{replica.next_owner} << i;
-        local |= uint32_t{replica.local} << i;
+        masks.owners |= uint32_t{replica.owner} << i;
+        masks.next_owners |= uint32_t{replica.next_owner} << i;
+        masks.local |= uint32_t{replica.local} << i;
     }
+    return masks;
+}
+
+}  // namespace
+
+Quorum::Quorum(const ShardPlan& plan, Consistency level, bool writes) {
+    const auto [owners, next_owners, local] = replica_masks(plan);
     add(plan, level, owners, local);
     if (writes && owners != next_owners) add(plan, level, next_owners, local);
 }
 
 Quorum Quorum::after_move(const ShardPlan& plan, Consistency level) {
-    uint32_t next_owners = 0, local = 0;
-    for (size_t i = 0; i < plan.replicas.size(); ++i) {
-        next_owners |= uint32_t{plan.replicas[i].next_owner} << i;
-        local |= uint32_t{plan.replicas[i].local} << i;
-    }
+    const ReplicaMasks masks = replica_masks(plan);
     Quorum quorum;
-    quorum.add(plan, level, next_owners, local);
+    quorum.add(plan, level, masks.next_owners, masks.local);
     return quorum;
 }
 
