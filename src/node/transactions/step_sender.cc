@@ -134,7 +134,7 @@ void StepSender::ask_to_sync(NodeId replica, const std::shared_ptr<OnSync>& pend
     if (replica != peers_.cluster.self) give_up_when_down(replica, pending);
 }
 
-/// Clients wait for the moved keys meanwhile, so a silent replica must not get the time of a slow disk.
+/// The long timeout of a sync is meant for slow disks. Commands on the moved keys are blocked until it ends.
 void StepSender::give_up_when_down(NodeId replica, const std::shared_ptr<OnSync>& pending) {
     if (!*pending || is_stopped_) return;
     const Peer* const peer = peers_.plans.topology().peer(replica);

@@ -32,12 +32,12 @@ void TableRepair::on_timer() {
         if (local.store().is_table_damaged(static_cast<ShardId>(shard))) repair(static_cast<ShardId>(shard));
 }
 
-/// What this node has lost may be on only one other replica, so all members must be up.
+/// A damaged key may have only one other copy, so this node drops it only while all members are up.
 bool TableRepair::may_drop_damage() const {
     return peers_.plans.topology().everybody_is_up(peers_.cluster.self) && peers_.local.log_takes_more();
 }
 
-/// It doesn't wait for the next look, because a script that misses a page can't wait for the repair.
+/// Runs at the first possible timer tick, because a script that misses a page gets an error.
 void TableRepair::repair_lost_pages() {
     if (!may_drop_damage()) return;
     has_repaired_pages_ = true;
