@@ -155,7 +155,7 @@ torc_test(FULL NAME process.large_transfers_more LABELS process TIMEOUT 600 COMM
 torc_test(FULL NAME process.large_transfers_upgrade LABELS process TIMEOUT 300 COMMAND /usr/bin/env
   TORC_OLD_SERVER=${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${large_transfers_test} Upgrade)
 set(large_values_test ${python} ${here}/cluster/large_values_test.py ${server})
-torc_test(FULL NAME process.cluster_large_values LABELS process TIMEOUT 1200 COMMAND ${large_values_test} Leaderless Linearizable Repair)
+torc_test(FULL NAME process.cluster_large_values LABELS process TIMEOUT 1200 COMMAND ${large_values_test} Leaderless Linearizable Repair OnlyCopy)
 torc_test(FULL NAME process.large_values_upgrade LABELS process TIMEOUT 300 COMMAND /usr/bin/env
   TORC_OLD_SERVER=${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${large_values_test} Upgrade)
 set(live_import_test ${python} ${here}/migration/live_import_test.py ${server} ${tool})

@@ -147,7 +147,11 @@ void MergeServer::merge_in_background(const Sender& from, const Merge& merge) {
         else
             answer(*link, op, BusStatus::refused);
     };
-    merge_whole_in_background(peers_, from.link.peer, merge.first, std::move(done));
+    // While a key's only copy is moving to this node, its commands wait until this node has it.
+    const ShardPlan& plan = peers_.plans.plan(merge.shard, peers_.plans.copies_of(merge.message.changes));
+    const bool gets_only_copy = plan.owners == 1 && merge.is_ours && !plan.self_owns();
+    merge_whole_in_background(peers_, from.link.peer, merge.first,
+                              gets_only_copy ? Urgency::urgent : Urgency::normal, std::move(done));
 }
 
 /// Acknowledges an offer, with one bit for each cell that was not taken.

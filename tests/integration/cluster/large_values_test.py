@@ -4,6 +4,7 @@
 usage: large_values_test.py SERVER [TEST ...]
 Upgrade needs the server of release 2e24f33 in the environment variable TORC_OLD_SERVER.
 """
+import itertools
 import os
 import random
 import sys
@@ -92,6 +93,31 @@ class Repair(LargeValuesCase):
         call("SET", key, VALUE)
         script = "local n = redis.call('DEL', KEYS[1]) for i = 1, 20 do redis.call('INCR', i) end return n"
         self.assertEqual((call("EVAL", script, 1, key), call("MGET", 1, 20)), (1, [b"1", b"1"]))
+
+
+class OnlyCopy(LargeValuesCase):
+    options = ["--replication-factor", "1", "--cluster-coordinators", "all", "--transfer-rate", "1mb",
+               "--cluster-request-timeout", "2000"]
+
+    def test_commands_wait_for_a_moving_hash_that_takes_long_to_copy(self):
+        cluster = self.new_cluster().form(1)
+        first, keys = cluster.nodes[0], [f"hash{n}" for n in range(6)]
+        client = self.connect(first)
+        for key in keys:
+            checked(client.pipeline([["HSET", key, n, PART[:1000]] for n in range(4000)], 200))
+        cluster.add()
+        rounds = itertools.count(1)
+
+        def use_all_keys_and_check_the_ring():
+            count = next(rounds)
+            for key in keys:
+                self.assertEqual(client.call("HINCRBY", key, "count", 1), count)
+                self.assertEqual(client.call("HGET", key, "count"), b"%d" % count)
+            return not cluster.why_unsettled(2)
+
+        wait_for("the join has ended", use_all_keys_and_check_the_ring, 120)
+        self.assertIn(cluster.nodes[1], [cluster.primary_of(first.call("CLUSTER", "KEYSLOT", key)) for key in keys])
+        self.assertEqual([client.call("HLEN", key) for key in keys], [4001] * len(keys))
 
 
 class Upgrade(LargeValuesCase):

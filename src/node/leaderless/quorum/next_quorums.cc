@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "repl/cell/cell.h"
-#include "repl/paged/paged_cell.h"
 
 namespace torc {
 
@@ -20,11 +19,8 @@ bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quoru
 }
 
 bool next_owner_must_confirm(const ShardPlan& plan, Consistency level, std::string_view cell,
-                             Stamp before_move, uint64_t most_light_weight) {
+                             Stamp before_move) {
     if (cell.empty() || CellView::of_valid(cell).newest() <= before_move) return false;
-    const auto is_filling = [](const Replica& replica) { return !replica.owner && !replica.settled; };
-    if (is_heavy_collection(cell, most_light_weight) && std::ranges::any_of(plan.replicas, is_filling))
-        return false;
     Quorum own;
     own.count(static_cast<size_t>(plan.self));
     return !overlaps_next_quorums(plan, level, own);

@@ -16,9 +16,8 @@ namespace torc {
 bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quorum& answered);
 
 /// For a key whose only replica is this node. True if a next replica must confirm a read of `cell`, which is
-/// empty for an absent key. The move itself copies the writes up to Topology::before_move, and the heavy
-/// collections of a shard that the next replica is still filling.
+/// empty for an absent key. The move itself copies the writes up to Topology::before_move.
 bool next_owner_must_confirm(const ShardPlan& plan, Consistency level, std::string_view cell,
-                             Stamp before_move, uint64_t most_light_weight);
+                             Stamp before_move);
 
 }  // namespace torc

@@ -251,8 +251,7 @@ void Replicator::check_read(ClientCore& client, const CommandSpec& spec, Args ar
     if (level == Consistency::one || !plan.self_owns()) return count_local_read(client, level);
     const auto needs_next_owner = [&](const KeyRef& key) {
         return next_owner_must_confirm(plan, level, peers_.local.cells().cell(key.bytes),
-                                       peers_.plans.topology().before_move,
-                                       peers_.cluster.most_light_weight());
+                                       peers_.plans.topology().before_move);
     };
     if (plan.owners == 1 && (plan.replicas.size() == 1 || std::ranges::none_of(keys, needs_next_owner)))
         return count_local_read(client, level);

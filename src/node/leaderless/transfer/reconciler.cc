@@ -114,7 +114,7 @@ class Reconciler::Op final : public BusOp {
         if (is_delta(words[2]))
             peers_.runner.run(&kJoinCommand, words, {}, then(&Op::took_deltas));
         else
-            merge_whole_in_background(peers_, peer_, {key_, words[2]}, then(&Op::joined));
+            merge_whole_in_background(peers_, peer_, {key_, words[2]}, Urgency::normal, then(&Op::joined));
         return false;
     }
     bool took_deltas(std::string_view reply) {

@@ -60,12 +60,14 @@ void wake_waiters(const LocalReplica& local, const std::string& key) {
 /// has one fetch at a time, which lasts as long as the peer answers.
 class FetchOp final : public BusOp {
   public:
-    FetchOp(PeerLayer& peers, NodeId peer, const Change& head, std::function<void(bool)> done)
+    FetchOp(PeerLayer& peers, NodeId peer, const Change& head, Urgency urgency,
+            std::function<void(bool)> done)
         : peers_(peers),
           local_(peers.local),
           peer_(peer),
           key_(head.key),
           done_(std::move(done)),
+          urgent_task_(urgency == Urgency::urgent ? peers.cluster.loops.add_task() : nullptr),
           fetch_(std::make_shared<CollectionFetch>(cell_store_of(peers), local_.watches(), head.key,
                                                    head.cell, local_.run().siblings.most(head.key))) {}
 
@@ -109,7 +111,8 @@ class FetchOp final : public BusOp {
         if (!claim_ && !claim_.take(cluster.transfers, cluster.self, key_)) return false;
         if (!takes_cells(local_, answer_ ? answer_->size() : 0)) return false;
         // A comparison's answers are short, and a client may be waiting for it.
-        if (answer_ && answer_->size() >= kLongAnswerBytes && !peers_.transfer_rate.has_room()) return false;
+        const bool is_throttled = urgent_task_ == nullptr && answer_ && answer_->size() >= kLongAnswerBytes;
+        if (is_throttled && !peers_.transfer_rate.has_room()) return false;
         if (!local_.is_above_maxmemory()) return true;
         (void)local_.make_room();
         return local_.evicts() || local_.store().log_enabled();
@@ -140,6 +143,7 @@ class FetchOp final : public BusOp {
     const NodeId peer_;
     const std::string key_;
     const std::function<void(bool)> done_;
+    const std::shared_ptr<void> urgent_task_;
     const std::shared_ptr<CollectionFetch> fetch_;  // a running step uses it on another thread
     Phase phase_ = Phase::waiting;
     std::optional<std::string> answer_;
@@ -169,12 +173,12 @@ void read_missing_aside(PeerLayer& peers, std::string_view key, const MissingTer
     });
 }
 
-void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change,
+void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change, Urgency urgency,
                                std::function<void(bool joined)> done) {
     const LocalReplica& local = peers.local;
     const bool takes_it_now = takes_cells(local, change.cell.size());
     if (is_heavy_collection(change.cell, 0) && (takes_it_now || !local.log_refuses_data())) {
-        auto op = std::make_unique<FetchOp>(peers, peer, change, std::move(done));
+        auto op = std::make_unique<FetchOp>(peers, peer, change, urgency, std::move(done));
         return peers.ops.add(std::move(op), PageSnapshots::kIdleMs).go_on();
     }
     const auto tell = callback_on_worker<Result<void>>(

@@ -5,6 +5,7 @@
 // Thread rule: the coordinator's. `done` is called there, later, unless the coordinator has stopped.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string_view>
 
@@ -19,9 +20,13 @@ struct PeerLayer;
 void read_missing_aside(PeerLayer& peers, std::string_view key, const MissingTerms& terms,
                         std::function<void(std::string_view changes)> done);
 
+/// An urgent fetch is one that commands on other nodes can't do without. It doesn't wait for `transfer-rate`,
+/// and this node counts as busy while it lasts.
+enum class Urgency : uint8_t { normal, urgent };
+
 /// See join_whole(). It fails while the log has no room or writes are paused. `done` may come before the
 /// log is written. For a collection's head, the elements are fetched from the peer.
-void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change,
+void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change, Urgency urgency,
                                std::function<void(bool joined)> done);
 
 /// See page_whole(). There is no callback.

@@ -112,14 +112,11 @@ TEST_F(ReadsWhileTheOnlyCopyMoves, SoIsADeletion) {
     EXPECT_EQ(read_with_repair(), "$-1\r\n");
 }
 
-TEST_F(ReadsWhileTheOnlyCopyMoves, AHeavyCollectionIsConfirmedOnlyByANewReplicaThatIsInSync) {
+TEST_F(ReadsWhileTheOnlyCopyMoves, ANewReplicaThatIsStillFillingConfirmsAHeavyCollectionToo) {
     write_in_doubt("DEL " + key_);
     for (int field = 0; field < 40; ++field)
         write_in_doubt("HSET " + key_ + " f" + std::to_string(field) + " " + std::string(10'000, 'v'));
     peer(kD).unsettled.set();
-    publish();
-    EXPECT_EQ((*client_)("HLEN " + key_), ":40\r\n");
-    peer(kD).unsettled.reset();
     publish();
     EXPECT_EQ((*client_)("HLEN " + key_), "");
     EXPECT_THAT(sent_to(kD, BusKind::read), testing::SizeIs(1));
