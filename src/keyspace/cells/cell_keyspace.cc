@@ -964,16 +964,12 @@ std::string_view CellKeyspace::sound_or_lost(std::string_view key) {
         if (is_paged_cell(cell) && !has_sound_pages(run_.store, at.slot, cell)) throw PageIsDamaged{};
     } catch (const PageIsDamaged&) {
         cell = {};
-        ClusterCore& cluster = run_.cells->cluster();
-        const auto owners = run_.topology->ring->owners(at.shard());
-        const bool is_only_copy =
-            cluster.placement.copies(key) == 1 ||
-            std::ranges::all_of(owners, [&](NodeId owner) { return owner == cluster.self; });
-        if (!is_only_copy && has_damaged_pages(run_.store, at.slot, bytes_of(at))) {
+        if (!run_.cells->is_only_copy(*run_.topology->ring, at) &&
+            has_damaged_pages(run_.store, at.slot, bytes_of(at))) {
             log_warning("A value in slot {} has a damaged page: it is being restored from the other replicas",
                         at.slot);
             forget(key);
-            cluster.unsettle(at.shard());
+            run_.cells->cluster().unsettle(at.shard());
         }
     }
     run_.pages.cold.read_in_place = read_in_place;

@@ -256,6 +256,12 @@ void CellStore::forget(WriteBatch& batch, const KeyRef& key, Record* record) {
     store_.erase(batch, 0, key, record, Store::Removal::deleted);
 }
 
+bool CellStore::is_only_copy(const RingTable& ring, const KeyRef& key) const {
+    const auto is_other = [&](NodeId owner) { return owner != cluster_.self; };
+    return std::ranges::none_of(ring.owners(key.shard()), is_other) ||
+           (!is_linearizable_cell(ring, key.bytes) && cluster_.placement.copies(key.bytes) == 1);
+}
+
 void CellStore::erase(WriteBatch& batch, const KeyRef& key, Record* record) {
     note_merge(key, record, nullptr);
     forget(batch, key, record);

@@ -66,6 +66,8 @@ class CellStore {
     /// This node's copy goes, and nothing is said to anybody: it has been handed to those it belongs to, or
     /// was a tombstone that nobody needs any more.
     void forget(WriteBatch& batch, const KeyRef& key, Record* record);
+    /// True if no other node keeps the key, so that this copy must stay even if it is damaged.
+    bool is_only_copy(const RingTable& ring, const KeyRef& key) const;
     /// Deletes a follower's copy of a linearizable key, which leaves no tombstone.
     void erase(WriteBatch& batch, const KeyRef& key, Record* record);
     /// The key's cell can't be read any more (`damaged`, its record at `address`): its entry leaves the

@@ -111,9 +111,7 @@ void drop_if_damaged(CellStore& cells, const RingTable& ring, const KeyRef& key,
     ClusterCore& cluster = cells.cluster();
     const ShardId shard = key.shard();
     const bool is_linearizable = is_linearizable_cell(ring, key.bytes);
-    const auto is_other = [&](NodeId owner) { return owner != cluster.self; };
-    if (std::ranges::none_of(ring.owners(shard), is_other)) return;
-    if (!is_linearizable && cluster.placement.copies(key.bytes) == 1) return;
+    if (cells.is_only_copy(ring, key)) return;
     WriteBatch batch;
     cells.store().begin(batch, now_ms);
     const bool has_dropped = drop_damaged_records(cells, batch, key) || drop_damaged_pages(cells, batch, key);

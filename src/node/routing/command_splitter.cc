@@ -23,7 +23,8 @@ size_t flush_window(const PeerLayer& peers) {
 
 CommandPart flush_part(const CommandSpec& flush, ShardId shard, bool is_linearizable, NodeId self) {
     CommandPart part{is_linearizable};
-    part.request.write = part.request.resendable = true;
+    part.request.write = true;
+    part.request.resendable = is_resendable(kFlushShardCommand);
     part.request.shard = shard;
     if (is_linearizable) {
         // An executor routes the part when its turn comes: the leader may have changed, or the client left.

@@ -12,6 +12,7 @@
 #include "base/types.h"
 #include "bus/packed_commands.h"
 #include "commands/client_state.h"
+#include "keyspace/cells/internal_commands.h"
 #include "node/local/dispatch/gates.h"
 #include "node/peers/bus_executor.h"
 
@@ -84,10 +85,10 @@ struct ForwardedRequest {
     void adopt_resolved_read(std::string_view packed_words);
 };
 
-/// True if the command may be sent to a second coordinator although the first may have run it. That holds for
-/// reads only: a write that both run is two writes, and a later deletion of one leaves the other.
+/// True if the command may be sent to a second coordinator although the first may have run it. A write
+/// that both run is two writes, and a later deletion of one leaves the other. A flush creates nothing.
 inline bool is_resendable(const CommandSpec& spec) {
-    return !may_change_data(spec);
+    return !may_change_data(spec) || &spec == &kFlushShardCommand;
 }
 
 /// The time to the deadline of a request that may wait for ever.
