@@ -610,6 +610,23 @@ int64_t Store::average_ttl_ms(DbId db, int64_t now_ms) {
 bool Store::warm_step(unsigned budget, WorthMemory is_worth) {
     return parts_->warmer.warm_step(budget, is_worth);
 }
+
+bool Store::is_all_in_memory() const {
+    return index_->all_in_memory_at.load(std::memory_order_relaxed) ==
+           index_->unloads.load(std::memory_order_relaxed);
+}
+
+void Store::check_all_in_memory() {
+    if (is_all_in_memory() || has_tables() || parts_->checkpointer.has_lost_pages()) return;
+    const uint64_t unloads = index_->unloads.load(std::memory_order_acquire);
+    const auto has_cold = [](const ShardCounts& part) { return part.keys.get() > part.resident.get(); };
+    for (unsigned db = 0; db < index_->spaces.size(); ++db) {
+        const DbSpace* const space = index_->space(static_cast<SpaceId>(db));
+        if (space != nullptr && std::ranges::any_of(space->parts, has_cold)) return;
+    }
+    index_->all_in_memory_at.store(unloads, std::memory_order_relaxed);
+}
+
 void Store::visit_stored(const VisitStored& visit) {
     parts_->warmer.visit_stored(visit);
 }

@@ -123,6 +123,10 @@ class Store final : public RecordStore {
     /// After load(): brings about `budget` values into RAM while there's room, reading segments from end to
     /// end. Returns false when there's nothing left to do. Blocks on the disk. `is_worth`: null: every value is.
     bool warm_step(unsigned budget, WorthMemory is_worth = nullptr);
+    /// True if every record was in RAM at the last check_all_in_memory(), and none has left it since. Any thread.
+    bool is_all_in_memory() const;
+    /// Takes about as long as stats(). After load(); one thread at a time, no lock.
+    void check_all_in_memory();
     /// After load(): reads the segments from end to end and passes on, with its shard locked, every record
     /// that stands for a key: once each, in no order. One whose value is damaged says so; what can't be read
     /// at all, or not to its end, is left out. `visit` may change the key it's called for, and no other. The

@@ -202,10 +202,14 @@ void Coordinator::hold_events() {
 }
 
 void Coordinator::ask_others(ClientCore& client, const Prepared& command, Args args) {
-    if (is_linearizable_cell(peers_.plans.ring(), worker_.run.known.front().bytes))
-        return peers_.runner.check_linearizable(client, worker_.run.known);
+    std::vector<KeyRef> keys = worker_.run.known;
+    if (const auto& damaged = client.cluster.command.damaged_keys)
+        for (const std::string& name : *damaged)
+            keys.push_back(make_key_ref(name, worker_.run.store.hash_seed()));
+    if (is_linearizable_cell(peers_.plans.ring(), keys.front().bytes))
+        return peers_.runner.check_linearizable(client, keys);
     std::string no_error;
-    router_.fetch_corrupt_keys({client, command, args, no_error}, worker_.run.known.front().shard());
+    router_.fetch_corrupt_keys({client, command, args, no_error}, keys.front().shard());
 }
 
 void Coordinator::on_link_up(BusLink& socket) {

@@ -397,9 +397,7 @@ TEST_F(LinearizableUpkeep, AScriptDoesNotTakeADamagedKeyForAbsent) {
     damage(first, "precious-value");
     const std::string script = "EVAL \"return redis.call('setnx','k','other')\" 0";
     const uint32_t before = generation(first);
-    // The error is discarded, and the script runs on the next leader, if the term ends before it is
-    // confirmed.
-    EXPECT_THAT(ask(first, script), testing::AnyOf(StartsWith("-CORRUPT"), ":0\r\n"));
+    EXPECT_EQ(ask(first, script), ":0\r\n");
     expect_keys_everywhere(1);
     EXPECT_EQ(generation(first), before + 1);
     EXPECT_EQ(ask(first, script), ":0\r\n");

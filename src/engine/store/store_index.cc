@@ -62,6 +62,7 @@ void StoreIndex::unload(const SlotIndex& w, Record* record, HashIndex::Place pla
     account_record(w, record, -1);
     Record::destroy(record);
     w.shard.unloaded.add(1);
+    unloads.fetch_add(1, std::memory_order_release);
 }
 
 DirtyPage& StoreIndex::make_dirty(SpaceId db, SlotId slot, Record* record, uint32_t image_bytes) {

@@ -261,6 +261,9 @@ class StoreIndex {
     std::atomic<uint64_t> maxmemory{0};
     std::atomic<MaxmemoryPolicy> policy{MaxmemoryPolicy::noeviction};
 
+    alignas(64) std::atomic<uint64_t> unloads{0};        // of all shards
+    std::atomic<uint64_t> all_in_memory_at{UINT64_MAX};  // `unloads` when no record was on disk only
+
     alignas(64) std::atomic<uint64_t> dirty_count{0}, dirty_bytes{0};
     std::atomic<bool> has_new_deltas{false};  // a page has turned dirty since the last checkpoint began
     CondemnedPages condemned;

@@ -253,7 +253,7 @@ Routed KeyRouter::forward_or_redirect(const RouteInput& in, SlotId slot, const S
     ForwardedRequest request;
     packer_.pack(request.commands, in.client, in.spec(), in.args);
     request.write = write;
-    request.resendable = is_resendable(in.spec()) || &in.spec() == &kFlushShardCommand;
+    request.resendable = is_resendable(in.spec());
     request.shard = shard_of(slot);
     if (__builtin_expect(may_wait_for_elements(in.spec()), 0)) {
         request.waits = in.client.cluster.waits_elsewhere = true;
@@ -340,6 +340,10 @@ Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms t
     rules_.for_each_cell_name(in, [&](std::string_view key) {
         if (all_shards || shard_of(key_slot(key)) == shard) keys.emplace_back(key);
     });
+    if (terms.own_damaged && command.damaged_keys != nullptr) {  // a script may not have declared them
+        std::erase_if(keys, [&](const std::string& key) { return command.damaged_keys->contains(key); });
+        keys.insert(keys.end(), command.damaged_keys->begin(), command.damaged_keys->end());
+    }
     // The write must not pass a lock that only other replicas know.
     if (write && peers_.plans.ring().has_transactions() && is_replica &&
         (in.spec().flags & kTransactionStep) == 0)

@@ -2,6 +2,7 @@
 
     lost_pages_test.py path/to/torc-server [unittest's arguments]
 """
+import contextlib
 import pathlib
 import sys
 import unittest
@@ -47,7 +48,9 @@ class Leaderless(unittest.TestCase):
             for node in (victim, *cluster.nodes):
                 self.assertEqual(node.call("EVAL", "return redis.call('HVALS', KEYS[1])", 1, "hash"), VALUES)
 
-    def test_while_a_member_is_down_a_command_fetches_the_value(self):
+    @contextlib.contextmanager
+    def coordinator_with_a_lost_page(self):
+        """A member is down, so the node doesn't repair the value by itself."""
         with self.cluster() as cluster:
             cluster.add()
             cluster.wait_settled()
@@ -59,7 +62,23 @@ class Leaderless(unittest.TestCase):
             victim.start().wait_ready()
             cluster.wait_settled()
             wait_for("the node coordinates again", lambda: cluster.coordinator() is victim)
+            yield victim, next(node for node in cluster.nodes if node not in (victim, bystander))
+
+    def test_a_command_fetches_the_value(self):
+        with self.coordinator_with_a_lost_page() as (victim, _):
             self.assertEqual(victim.call("HVALS", "hash"), VALUES)
+
+    def test_a_forwarded_script_that_has_written_runs_once_with_the_fetched_value(self):
+        with self.coordinator_with_a_lost_page() as (_, other):
+            script = "return {redis.call('INCR', 'runs'), redis.call('HVALS', 'hash')}"
+            self.assertEqual(other.call("EVAL", script, 0), [1, VALUES])
+            self.assertEqual(other.call("GET", "runs"), b"1")
+
+    def test_so_does_a_transaction(self):
+        with self.coordinator_with_a_lost_page() as (victim, _), victim.client() as client:
+            commands = [("WATCH", "runs"), ("MULTI",), ("INCR", "runs"), ("HSET", "hash", "f77", "value"),
+                        ("HVALS", "hash"), ("EXEC",), ("GET", "runs")]
+            self.assertEqual(client.pipeline(commands)[-2:], [[1, 0, VALUES], b"1"])
 
 
 class Linearizable(Leaderless):

@@ -24,7 +24,10 @@ void TableRepair::on_timer() {
     if (local.thread() == 0 && !has_repaired_pages_) repair_lost_pages();
     if (now_ms < next_look_ms_) return;
     next_look_ms_ = now_ms + kLookForDamageMs;
-    if (local.thread() == 0) repair_lost_records();
+    if (local.thread() == 0) {
+        repair_lost_records();
+        local.store().check_all_in_memory();  // scripts then needn't prepare for damage (script_retry.h)
+    }
     if (!local.store().has_tables()) return;
     std::erase_if(under_way_, [this](const auto& entry) { return finish(*entry.second); });
     local.release_locks();
@@ -37,7 +40,6 @@ bool TableRepair::may_drop_damage() const {
     return peers_.plans.topology().everybody_is_up(peers_.cluster.self) && peers_.local.log_takes_more();
 }
 
-/// Runs at the first possible timer tick, because a script that misses a page gets an error.
 void TableRepair::repair_lost_pages() {
     if (!may_drop_damage()) return;
     has_repaired_pages_ = true;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -153,6 +154,7 @@ struct ClusterClient {
         NodeId newer_replica = 0;          // after such a fault: its copy is ahead of this node's; 0: none is
         bool caught_up = false;            // its scripts have waited for their shards (catch_up.h)
         bool is_behind = false;            // keys that they don't declare may be stale all the same
+        bool met_damage = false;           // it is being taken back for Command::damaged_keys
     } attempt;
 
     /// What lasts over all attempts, until the command has run.
@@ -169,6 +171,8 @@ struct ClusterClient {
         std::unique_ptr<CopyPins> pins;  // of its keys, if this node may not be a replica of them all
         /// The shards that it has read besides the one that it is routed by, while Attempt::joined.
         std::unique_ptr<std::vector<ShardId>> other_shards;
+        /// The cell names of the inner commands that have met damage, for a script or transaction.
+        std::unique_ptr<std::set<std::string>> damaged_keys;
         std::unique_ptr<PauseTimes> pauses;
         std::shared_ptr<CrossShardCommand> transaction;
     } command;

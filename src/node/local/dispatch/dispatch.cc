@@ -350,15 +350,18 @@ Outcome ask_others_for_pages(WorkerCore& worker, ClientCore& client, const Prepa
     return ask_others(worker, client, command, args);
 }
 
-/// Takes back a script that needs keys which it can't use yet. The router or the script lock then holds it.
-Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& command, size_t mark, unsigned db) {
+/// Takes back a script that needs keys which it can't use yet. It then waits for the router, the script lock or
+/// the repair of those keys.
+Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args, size_t mark,
+                     unsigned db) {
+    const bool met_damage = client.cluster.attempt.met_damage;
     queue_is_running = worker.run.pages.cold.read_in_place = false;
     take_back_script(worker, client, *command.spec);
     (void)commit(worker, client, command);
     end_walk(worker.run);
     client.state->db.store(db);
     client.reply.rewind(mark);
-    return route_again(worker, client);
+    return met_damage ? ask_others_for_pages(worker, client, command, args) : route_again(worker, client);
 }
 
 /// Takes back a pop that would block on its own connection. On a leader it must wait in a session, which can
@@ -467,7 +470,7 @@ template <bool kShort>
                                              : ask_others_for_pages(worker, client, command, args);
         }
     } catch (const ScriptRunsAgain&) {
-        return retry_script(worker, client, command, mark, db);
+        return retry_script(worker, client, command, args, mark, db);
     }
     if (__builtin_expect(walks, 0)) {
         keep_script(worker);
@@ -717,6 +720,7 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     const auto most_bytes = static_cast<size_t>(worker.node.config.live.max_reply_bytes.load());
     const ReplyRoom room = source.empty() ? room_of_reply(client) : ReplyRoom{most_bytes};
     const ReplyBound errors_fit(client.reply, SIZE_MAX);
+    bool runs_again = false;
     try {
         if (worker.workspace_run != nullptr)
             run_row_in_workspace(client, spec, args, room);
@@ -725,14 +729,17 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
         pages.undo_step();
         worker.run.news.take_back();
         client.reply.rewind(mark);
-        refuse_for_damaged_page(worker, client);
+        runs_again = retries_after_repair(worker, client, cell_names_of(worker, client, spec, args));
+        if (!runs_again) refuse_for_damaged_page(worker, client);
     } catch (const KeyRefused& refused) {
         client.reply.rewind(mark);
-        refuse_key(worker, client, refused);
+        runs_again = refused.damaged && retries_after_repair(worker, client, {*refused.damaged});
+        if (!runs_again) refuse_key(worker, client, refused);
     }
     pages.cold.read_in_place = read_in_place;
     drop_whole_strings();
     queue_is_running = was_running;
+    if (runs_again) throw ScriptRunsAgain{};
     account(worker, client, spec, args, timing, mark, errors_before);
 }
 

@@ -1,6 +1,8 @@
 #include "node/local/dispatch/script_retry.h"
 
 #include <algorithm>
+#include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,6 +38,11 @@ size_t max_undo_bytes(const LiveSettings& live) {
                       kSizeLimits.collection_bytes);
 }
 
+bool is_transaction_without_script(const ClientState& client) {
+    const auto is_script = [](const QueuedCommand& queued) { return runs_lua(*queued.spec); };
+    return !client.queue.empty() && std::ranges::none_of(client.queue, is_script);
+}
+
 /// The transaction's own writes have spoiled its WATCH, which held when it began. Its keys were locked since.
 void watch_again(RunningCommand& run, const std::shared_ptr<WatchState>& watch) {
     watch->dirty.store(false);
@@ -66,10 +73,16 @@ bool may_lack_keys(const WorkerCore& worker, const ClientCore& client) {
             worker.node.cluster->has_lock_tables());
 }
 
+bool may_meet_damage(const WorkerCore& worker) {
+    return worker.coordinator != nullptr && !worker.run.store.is_all_in_memory() &&
+           worker.coordinator->topology().ring->owners(0).size() > 1;
+}
+
 bool prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
-    if (!worker.locks.is_optimistic() &&
-        !(may_lack_keys(worker, client) && holds_for_any(client, spec, runs_lua)))
-        return false;
+    const bool may_retry = worker.locks.is_optimistic() ||
+                           (may_lack_keys(worker, client) && holds_for_any(client, spec, runs_lua)) ||
+                           ((runs_queue(spec) || runs_lua(spec)) && may_meet_damage(worker));
+    if (!may_retry) return false;
     if (worker.run.cells != nullptr) worker.run.cells->undo.begin(max_undo_bytes(worker.node.config.live));
     return true;
 }
@@ -90,6 +103,7 @@ void note_inner_command(WorkerCore& worker, const ClientCore& client, const Comm
     if (!worker.run.cells->undo.is_recording() || runs_lua(spec) || worker.locks.is_optimistic()) return;
     if (!is_irreversible(spec)) {
         if (record_inner_command(worker, client, spec, args)) return;
+        if (is_transaction_without_script(*client.state)) return keep_script(worker);
         // The record is full, so a later key of another slot would leave the script half done.
         if (!client.cluster.attempt.is_behind) {
             if (!worker.coordinator->may_switch())
@@ -123,6 +137,29 @@ bool can_take_back_script(WorkerCore& worker) {
     return undo.is_recording() && undo.can_roll_back();
 }
 
+bool retries_after_repair(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names) {
+    if (names.empty() || !may_meet_damage(worker) || worker.workspace_run != nullptr ||
+        !can_take_back_script(worker))
+        return false;
+    auto& damaged = client.cluster.command.damaged_keys;
+    if (damaged == nullptr) damaged = std::make_unique<std::set<std::string>>();
+    const size_t known = damaged->size();
+    damaged->insert(names.begin(), names.end());
+    client.cluster.attempt.met_damage = damaged->size() != known;
+    return client.cluster.attempt.met_damage;
+}
+
+std::vector<std::string> cell_names_of(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
+                                       Args args) {
+    std::vector<std::string> names;
+    std::vector<KeyPosition> keys;
+    if (worker.run.cells == nullptr || !find_keys(spec, args, keys)) return names;
+    for (const DbId db : databases_of(worker, *client.state, spec, args))
+        for (const KeyPosition& key : keys)
+            names.emplace_back(worker.run.name_of(db, args[static_cast<size_t>(key.index)]).view());
+    return names;
+}
+
 void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
     RunningCommand& run = worker.run;
     if (run.cells != nullptr)
@@ -138,7 +175,9 @@ void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec&
     worker.effects.clear();
     if (runs_queue(spec) && client.state->watch != nullptr) watch_again(run, client.state->watch);
     if (client.needs_script_lock) return;
-    if (std::exchange(client.cluster.attempt, {}).is_behind)
+    const ClusterClient::Attempt attempt = std::exchange(client.cluster.attempt, {});
+    if (attempt.met_damage) return;
+    if (attempt.is_behind)
         client.cluster.command.needs_catch_up = true;
     else
         client.cluster.command.needs_all_slots = true;

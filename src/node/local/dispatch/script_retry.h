@@ -2,9 +2,14 @@
 // may switch to one coordinator (keyspace/cells/cell_undo.h). The command is then routed again, waits for the
 // switch, and runs from its start. The same goes for an undeclared key while this node is catching up
 // (node/leaderless/repair/catch_up.h), and for an optimistic script that meets a lock (optimistic_script.h).
+// A script or any transaction that finds this node's copy damaged is taken back too, and waits for the
+// repair.
 //
 // Thread rule: the worker's thread, under the command's locks.
 #pragma once
+
+#include <string>
+#include <vector>
 
 #include "commands/args.h"
 
@@ -26,6 +31,8 @@ bool is_irreversible(const CommandSpec& spec);
 bool has_irreversible_script(const ClientState& client);
 /// True if the client's script may meet a key that this cluster node can't use yet.
 bool may_lack_keys(const WorkerCore& worker, const ClientCore& client);
+/// True if a command may find a record damaged that other replicas have.
+bool may_meet_damage(const WorkerCore& worker);
 /// Starts recording the command's changes, and returns true, if it may have to be taken back.
 bool prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
 /// Records the keys, locked and loaded, that a command of the script or transaction is about to change.
@@ -42,6 +49,12 @@ void take_back_function_calls(WorkerCore& worker);
 void keep_script(WorkerCore& worker);
 /// Must be asked, between the commands of a script, before ScriptRunsAgain is thrown.
 bool can_take_back_script(WorkerCore& worker);
+/// For an inner command that has found one of these cells damaged, and has changed nothing. Returns true if
+/// the caller must throw ScriptRunsAgain. Each cell is repaired at most once for a script or transaction.
+bool retries_after_repair(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names);
+/// The cell names of an inner command's keys, on a cluster.
+std::vector<std::string> cell_names_of(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
+                                       Args args);
 /// Restores the keys, and drops all that replicas and listeners would have been told. The caller commits the
 /// batch, in which the restoring records follow the script's own. `spec` is the script's row or EXEC's.
 void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec& spec);

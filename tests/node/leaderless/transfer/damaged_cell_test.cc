@@ -259,6 +259,55 @@ TEST_F(DamagedCells, TransactionsAskTheOthersToo) {
     EXPECT_EQ(client_->take(), "*2\r\n:" + std::to_string(value(cold_).size()) + "\r\n:0\r\n");
 }
 
+TEST_F(DamagedCells, AScriptThatMeetsOneIsTakenBackAndRunsAfterTheRepair) {
+    begin();
+    rot("value-" + std::to_string(cold_) + "-");
+    const std::string counter = "{" + tag_ + "}counter";
+    const std::string script =
+        "EVAL \"return redis.call('incr',KEYS[1]) + redis.pcall('strlen',ARGV[1])\" 1 " + counter + " " +
+        key(cold_);
+    EXPECT_EQ((*client_)(script), "");
+    EXPECT_THAT(sent_to(kB, BusKind::merge), testing::IsEmpty());
+    pass_deadline();
+    EXPECT_THAT(client_->take(), StartsWith("-CORRUPT this node's copy"));
+    EXPECT_EQ(state(key(cold_)), Lookup::State::cold);
+    EXPECT_EQ((*client_)("GET " + counter), "$-1\r\n");
+
+    EXPECT_EQ((*client_)(script), "");
+    tell(kB, asked(kB), theirs_);
+    EXPECT_EQ(client_->take(), ":" + std::to_string(1 + value(cold_).size()) + "\r\n");
+    EXPECT_EQ((*client_)("GET " + counter), bulk("1"));
+}
+
+TEST_F(DamagedCells, AScriptWaitsForEachDamagedKeyThatItMeets) {
+    begin();
+    int second = cold_ + 1;
+    while (second < 200 && state(key(second)) != Lookup::State::cold) ++second;
+    ASSERT_LT(second, 200);
+    for (const int damaged : {cold_, second}) rot("value-" + std::to_string(damaged) + "-");
+    EXPECT_EQ((*client_)("EVAL \"return {redis.call('strlen',ARGV[1]), redis.call('strlen',ARGV[2])}\" 1 {" +
+                         tag_ + "} " + key(cold_) + " " + key(second)),
+              "");
+    tell(kB, asked(kB), theirs_);
+    EXPECT_EQ(client_->take(), "");
+    tell(kB, asked(kB), theirs_);  // the peer lacks the second key
+    EXPECT_EQ(client_->take(), "*2\r\n:" + std::to_string(value(cold_).size()) + "\r\n:0\r\n");
+}
+
+TEST_F(DamagedCells, TheStoreKnowsWhetherAnyRecordIsOnDiskOnly) {
+    begin({});
+    Store& store = *node->core().store;
+    store.check_all_in_memory();
+    EXPECT_FALSE(store.is_all_in_memory());
+    ASSERT_TRUE(config->set({{"maxmemory", "0"}}));
+    for (int i = 0; i < 200; ++i) ASSERT_EQ((*client_)("GET " + key(i)), bulk(value(i)));
+    store.check_all_in_memory();
+    EXPECT_TRUE(store.is_all_in_memory());
+    ASSERT_TRUE(config->set({{"maxmemory", std::to_string(store.used_bytes())}}));
+    for (int i = 200; i < 400; ++i) (void)(*client_)("SET " + key(i) + " " + value(i));
+    EXPECT_FALSE(store.is_all_in_memory());
+}
+
 // Else a peer would count it as one that doesn't have the key.
 TEST_F(DamagedCells, APeerIsToldThatItCantBeReadAndItsRestored) {
     begin();
