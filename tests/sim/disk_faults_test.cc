@@ -54,6 +54,12 @@ class DiskFaults : public LeaderClientsFixture, public testing::WithParamInterfa
     void move_keys_to_tables() {
         for (const unsigned machine : {a_, b_, c_}) ASSERT_EQ(ask(machine, "DEBUG MERGE-TABLES"), kOk);
     }
+    void store_hash_with_cold_pages() {
+        ask(a_, "EVAL \"for i = 1, 600 do redis.call('HSET', KEYS[1], i, ('v'):rep(100)) end\" 1 {t}h");
+        move_keys_to_tables();
+        // Only the heads come back into memory.
+        for (const unsigned machine : {a_, b_, c_}) EXPECT_EQ(ask(machine, "EXISTS {t}h"), ":1\r\n");
+    }
     void store_large_values(const std::string& options = "") {
         for (int i = 0; i < 20; ++i)
             send(a_, kLane, fmt::format("SET {{t}}large{} {} {}", i, std::string(60'000, 'v'), options));
@@ -160,16 +166,31 @@ TEST_P(DiskFaults, AKeyThatCannotBeReadComesFromAnotherReplica) {
 
 TEST_P(DiskFaults, PagesThatNoReplicaCanReadAreKept) {
     const std::string count = "EVAL \"return #redis.call('HVALS', KEYS[1])\" 1 {t}h";
-    ask(a_, "EVAL \"for i = 1, 600 do redis.call('HSET', KEYS[1], i, ('v'):rep(100)) end\" 1 {t}h");
-    move_keys_to_tables();
-    // Only the heads come back into memory.
-    for (const unsigned machine : {a_, b_, c_}) EXPECT_EQ(ask(machine, "EXISTS {t}h"), ":1\r\n");
+    store_hash_with_cold_pages();
     for (const unsigned machine : {a_, b_, c_}) fail_reads(machine);
     for (int i = 0; i < 10; ++i) EXPECT_THAT(ask(a_, count), StartsWith("-"));
     for (const unsigned machine : {a_, b_, c_})
         EXPECT_EQ(core(machine).cells[shard_of(key_slot("t"))].keys, 1);
     heal();
     EXPECT_EQ(ask(a_, count), ":600\r\n");
+}
+
+TEST_P(DiskFaults, ATransactionThatCannotReadAPageRunsWholeOnAnotherReplica) {
+    store_hash_with_cold_pages();
+    fail_reads(a_);
+    const Reply reply = send(a_, kLane, "MULTI\r\nPING\r\nHSTRLEN {t}h 300\r\nEXEC");
+    cluster_.run_for(3 * kS);
+    EXPECT_THAT(*reply, EndsWith("*2\r\n+PONG\r\n:100\r\n"));
+}
+
+TEST_P(DiskFaults, AScriptWhosePageNoReplicaCanReadChangesNothing) {
+    store_hash_with_cold_pages();
+    EXPECT_EQ(ask(a_, "SET {t}n 7"), kOk);
+    for (const unsigned machine : {a_, b_, c_}) fail_reads(machine);
+    EXPECT_THAT(ask(a_, "EVAL \"redis.call('INCR', KEYS[1]) redis.pcall('HVALS', KEYS[2])\" 2 {t}n {t}h"),
+                StartsWith("-"));
+    heal();
+    EXPECT_EQ(ask(a_, "GET {t}n"), bulk("7"));
 }
 
 TEST_P(DiskFaults, ReadinessAndClusterStateAgreeWhenMostLogsHang) {

@@ -26,6 +26,7 @@
 #include "node/local/core/spec_cache.h"
 #include "node/local/dispatch/accounting.h"
 #include "node/local/dispatch/command_keys.h"
+#include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/effects.h"
 #include "node/local/dispatch/fetched_keys.h"
 #include "node/local/dispatch/forward_accounting.h"
@@ -78,16 +79,21 @@ Outcome route_again(WorkerCore& worker, ClientCore& client) {
     return abandon_attempt(worker, client);
 }
 
+/// For a command that has taken its locks, and has changed nothing.
+Outcome refuse_attempt(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view error) {
+    abandon_attempt(worker, client);
+    const size_t mark = client.reply.position();
+    refuse_command(worker, client, command, error);
+    apply_reply_mode(client, mark);
+    return Outcome::done;
+}
+
 /// Returns nothing if no transaction has locked the command's keys.
 std::optional<Outcome> hold_back_for_locks(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
     const LockCheck check = check_key_locks(worker, client, *command.spec, args);
-    if (!check.is_paused && check.refusal.empty()) return std::nullopt;
-    abandon_attempt(worker, client);
-    if (check.is_paused) return Outcome::again;
-    const size_t mark = client.reply.position();
-    refuse_command(worker, client, command, check.refusal);
-    apply_reply_mode(client, mark);
-    return Outcome::done;
+    if (check.is_paused) return abandon_attempt(worker, client);
+    if (check.refusal.empty()) return std::nullopt;
+    return refuse_attempt(worker, client, command, check.refusal);
 }
 
 Outcome resume_cross_shard(WorkerCore& worker, ClientCore& client, const Prepared& command) {
@@ -350,6 +356,15 @@ Outcome ask_others_for_pages(WorkerCore& worker, ClientCore& client, const Prepa
     return ask_others(worker, client, command, args);
 }
 
+/// For a script or transaction that was taken back. If a repair hasn't helped, the disk probably fails to read.
+Outcome recover_from_damage(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
+    const ClusterClient::Command& state = client.cluster.command;
+    if (!state.was_damaged) return ask_others_for_pages(worker, client, command, args);
+    const ShardId shard = shard_of(key_slot(*state.damaged_keys->begin()));
+    if (waits_for_better_disk(worker, client, shard, DiskState::unreadable)) return abandon_attempt(worker, client);
+    return refuse_attempt(worker, client, command, kUnreadableKey);
+}
+
 /// Takes back a script that needs keys which it can't use yet. It then waits for the router, the script lock or
 /// the repair of those keys.
 Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args, size_t mark,
@@ -361,7 +376,7 @@ Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& com
     end_walk(worker.run);
     client.state->db.store(db);
     client.reply.rewind(mark);
-    return met_damage ? ask_others_for_pages(worker, client, command, args) : route_again(worker, client);
+    return met_damage ? recover_from_damage(worker, client, command, args) : route_again(worker, client);
 }
 
 /// Takes back a pop that would block on its own connection. On a leader it must wait in a session, which can
@@ -470,6 +485,7 @@ template <bool kShort>
                                              : ask_others_for_pages(worker, client, command, args);
         }
     } catch (const ScriptRunsAgain&) {
+        held.reset();
         return retry_script(worker, client, command, args, mark, db);
     }
     if (__builtin_expect(walks, 0)) {
@@ -729,11 +745,11 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
         pages.undo_step();
         worker.run.news.take_back();
         client.reply.rewind(mark);
-        runs_again = retries_after_repair(worker, client, cell_names_of(worker, client, spec, args));
+        runs_again = takes_back_for_damage(worker, client, cell_names_of(worker, client, spec, args));
         if (!runs_again) refuse_for_damaged_page(worker, client);
     } catch (const KeyRefused& refused) {
         client.reply.rewind(mark);
-        runs_again = refused.damaged && retries_after_repair(worker, client, {*refused.damaged});
+        runs_again = refused.damaged && takes_back_for_damage(worker, client, {*refused.damaged});
         if (!runs_again) refuse_key(worker, client, refused);
     }
     pages.cold.read_in_place = read_in_place;

@@ -137,7 +137,7 @@ bool can_take_back_script(WorkerCore& worker) {
     return undo.is_recording() && undo.can_roll_back();
 }
 
-bool retries_after_repair(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names) {
+bool takes_back_for_damage(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names) {
     if (names.empty() || !may_meet_damage(worker) || worker.workspace_run != nullptr ||
         !can_take_back_script(worker))
         return false;
@@ -145,8 +145,9 @@ bool retries_after_repair(WorkerCore& worker, ClientCore& client, const std::vec
     if (damaged == nullptr) damaged = std::make_unique<std::set<std::string>>();
     const size_t known = damaged->size();
     damaged->insert(names.begin(), names.end());
-    client.cluster.attempt.met_damage = damaged->size() != known;
-    return client.cluster.attempt.met_damage;
+    client.cluster.command.was_damaged = damaged->size() == known;
+    client.cluster.attempt.met_damage = true;
+    return true;
 }
 
 std::vector<std::string> cell_names_of(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,

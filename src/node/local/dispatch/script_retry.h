@@ -50,8 +50,8 @@ void keep_script(WorkerCore& worker);
 /// Must be asked, between the commands of a script, before ScriptRunsAgain is thrown.
 bool can_take_back_script(WorkerCore& worker);
 /// For an inner command that has found one of these cells damaged, and has changed nothing. Returns true if
-/// the caller must throw ScriptRunsAgain. Each cell is repaired at most once for a script or transaction.
-bool retries_after_repair(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names);
+/// the caller must throw ScriptRunsAgain. Sets Command::was_damaged if all of them were repaired before.
+bool takes_back_for_damage(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names);
 /// The cell names of an inner command's keys, on a cluster.
 std::vector<std::string> cell_names_of(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
                                        Args args);

@@ -243,7 +243,7 @@ void ScriptRun::run_command(std::span<const std::string_view> words, int protoco
         if (!try_take_keys(*spec, words)) return writer.error(runs_again_ ? kRunsAgain : kUnreadableKey);
     } catch (const KeyRefused& refused) {
         if (!refused.damaged) return writer.error(refused.error);
-        runs_again_ = retries_after_repair(client_.worker, client_, {*refused.damaged});
+        runs_again_ = takes_back_for_damage(client_.worker, client_, {*refused.damaged});
         if (!runs_again_) client_.worker.coordinator->check_pages(*refused.damaged);
         return writer.error(refused.error);
     }
