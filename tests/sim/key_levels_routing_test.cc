@@ -112,6 +112,15 @@ TEST_F(KeyLevelsRouting, CommandsOfSeveralSlotsWaitForOneGroup) {
     EXPECT_TRUE(ring(1).has_one_group);
 }
 
+// Split among the groups, an MGET could show half of an MSET.
+TEST_F(KeyLevelsRouting, SoDoesAnMsetWhoseKeysAreAllLinearizable) {
+    switch_level("ADD lock:");
+    EXPECT_EQ(ask(1, "MSET lock:a 1 cache 2"), "+OK\r\n");
+    ASSERT_FALSE(ring(1).has_one_group);
+    EXPECT_EQ(ask(1, "MSET lock:a 1 lock:b 2"), "+OK\r\n");
+    EXPECT_TRUE(ring(1).has_one_group);
+}
+
 TEST_F(KeyLevelsRouting, AScriptWithUndeclaredKeysRunsOnceInOneGroup) {
     switch_level("ADD lock:");
     find_roles(shard_of(key_slot("lock:a")));

@@ -99,7 +99,8 @@ std::optional<Routed> LevelRouter::route_by_keys(const RouteInput& in, const Key
     if (keys.has_switching) return wait_for_ring(in);
     if (!keys.has_linearizable) return leave_to_leaderless(in);
     const bool has_one_group = ring().state().has_one_group;
-    const bool is_split = !has_one_group && !keys.has_one_slot && spec.spread == Spread::by_keys;
+    const bool is_split = !has_one_group && !keys.has_one_slot && spec.spread == Spread::by_keys &&
+                          (keys.has_leaderless || !parts_.router.coordinator_switch().may_switch());
     if (keys.has_leaderless && !is_split) return in.refuse(kMixedLevels);
     if (parts_.peers.levels.policies() != nullptr &&
         !parts_.router.keys().apply_policies(in, parts_.rules.is_write(in)))
