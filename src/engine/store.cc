@@ -619,10 +619,11 @@ bool Store::is_all_in_memory() const {
 void Store::check_all_in_memory() {
     if (is_all_in_memory() || has_tables() || parts_->checkpointer.has_lost_pages()) return;
     const uint64_t unloads = index_->unloads.load(std::memory_order_acquire);
-    const auto has_cold = [](const ShardCounts& part) { return part.keys.get() > part.resident.get(); };
     for (unsigned db = 0; db < index_->spaces.size(); ++db) {
-        const DbSpace* const space = index_->space(static_cast<SpaceId>(db));
-        if (space != nullptr && std::ranges::any_of(space->parts, has_cold)) return;
+        const auto space = static_cast<SpaceId>(db);
+        if (index_->space(space) == nullptr) continue;
+        for (ShardId shard = 0; shard < kShards; ++shard)
+            if (has_cold(space, shard)) return;
     }
     index_->all_in_memory_at.store(unloads, std::memory_order_relaxed);
 }
