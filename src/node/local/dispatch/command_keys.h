@@ -3,10 +3,14 @@
 #pragma once
 
 #include <algorithm>
+#include <string_view>
+#include <vector>
 
 #include "commands/args.h"
 #include "commands/command.h"
+#include "commands/command_table.h"
 #include "node/local/clients/client_core.h"
+#include "node/local/core/command_databases.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 
@@ -27,6 +31,20 @@ bool holds_for_any(const ClientCore& client, const CommandSpec& spec, Predicate 
     if (!runs_queue(spec)) return holds(spec);
     return std::ranges::any_of(client.state->queue,
                                [&](const QueuedCommand& queued) { return holds(*queued.spec); });
+}
+
+/// True if `holds(db, key)` does for one of the command's keys, in one of the databases that it may use. A
+/// malformed command has no keys. It overwrites the worker's key_positions.
+template <class Predicate>
+bool holds_for_any_key(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args,
+                       Predicate holds) {
+    std::vector<KeyPosition>& positions = worker.key_positions;
+    positions.clear();
+    if (!find_keys(spec, args, positions)) return false;
+    for (const DbId db : databases_of(worker, *client.state, spec, args))
+        for (const KeyPosition& position : positions)
+            if (holds(db, args[static_cast<size_t>(position.index)])) return true;
+    return false;
 }
 
 /// Fills the worker's lock plan and known keys. For EXEC they cover the queue and the watched keys. Returns

@@ -7,11 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "commands/command_table.h"
 #include "commands/functions.h"
 #include "commands/node_view.h"
 #include "keyspace/cells/cell_store.h"
-#include "node/local/core/command_databases.h"
 #include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/gates.h"
 
@@ -90,13 +88,9 @@ bool prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSp
 bool record_inner_command(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args) {
     if ((spec.flags & kPublishes) != 0) return has_room_for_message(worker.run, args);
     if (worker.run.cells != nullptr && !has_effects(spec)) return true;  // on a cluster, reads change nothing
-    std::vector<KeyPosition>& keys = worker.key_positions;
-    keys.clear();
-    if (!find_keys(spec, args, keys)) return true;  // the command reports the error, and changes nothing
-    for (const DbId db : databases_of(worker, *client.state, spec, args))
-        for (const KeyPosition& key : keys)
-            if (!record_key(worker, spec, db, args[static_cast<size_t>(key.index)])) return false;
-    return true;
+    return !holds_for_any_key(worker, client, spec, args, [&](DbId db, std::string_view key) {
+        return !record_key(worker, spec, db, key);
+    });
 }
 
 void note_inner_command(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args) {
@@ -153,11 +147,11 @@ bool takes_back_for_damage(WorkerCore& worker, ClientCore& client, const std::ve
 std::vector<std::string> cell_names_of(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
                                        Args args) {
     std::vector<std::string> names;
-    std::vector<KeyPosition> keys;
-    if (worker.run.cells == nullptr || !find_keys(spec, args, keys)) return names;
-    for (const DbId db : databases_of(worker, *client.state, spec, args))
-        for (const KeyPosition& key : keys)
-            names.emplace_back(worker.run.name_of(db, args[static_cast<size_t>(key.index)]).view());
+    if (worker.run.cells == nullptr) return names;
+    holds_for_any_key(worker, client, spec, args, [&](DbId db, std::string_view key) {
+        names.emplace_back(worker.run.name_of(db, key).view());
+        return false;
+    });
     return names;
 }
 

@@ -188,15 +188,10 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
 
 bool ScriptRun::uses_undeclared_keys(const CommandSpec& spec, Args words) const {
     if (walks_keys(spec) || spec.key_pattern != nullptr) return true;
-    std::vector<KeyPosition> positions;
-    if (!find_keys(spec, words, positions)) return false;
-    for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
-        for (const KeyPosition& position : positions) {
-            const CellName name = client_.worker.run.name_of(db, words[static_cast<size_t>(position.index)]);
-            if (std::ranges::count(client_.worker.run.known, name.view(), &KeyRef::bytes) == 0) return true;
-        }
-    }
-    return false;
+    const RunningCommand& run = client_.worker.run;
+    return holds_for_any_key(client_.worker, client_, spec, words, [&](DbId db, std::string_view key) {
+        return std::ranges::count(run.known, run.name_of(db, key).view(), &KeyRef::bytes) == 0;
+    });
 }
 
 /// The worker's key_positions are those of the command.
@@ -300,15 +295,9 @@ bool ScriptRun::try_take_keys(const CommandSpec& spec, Args words) {
 
 bool ScriptRun::meets_locked_key(const CommandSpec& spec, Args words) const {
     const RunningCommand& run = client_.worker.run;
-    std::vector<KeyPosition> positions;
-    if (!find_keys(spec, words, positions)) return false;
-    for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
-        for (const KeyPosition& position : positions) {
-            const CellName name = run.name_of(db, words[static_cast<size_t>(position.index)]);
-            if (is_locked_cell(run, name.view(), spec.key_pattern != nullptr)) return true;
-        }
-    }
-    return false;
+    return holds_for_any_key(client_.worker, client_, spec, words, [&](DbId db, std::string_view key) {
+        return is_locked_cell(run, run.name_of(db, key).view(), spec.key_pattern != nullptr);
+    });
 }
 
 bool ScriptRun::has_guessed_enough() const {
