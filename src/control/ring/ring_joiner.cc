@@ -60,6 +60,16 @@ std::string obstacle_of_colocation(const AdmissionTerms& terms, uint16_t bus_ver
            "remove the rules with TORC.RING COLOCATE";
 }
 
+/// Refuses to replace a node that this member has never heard of. A node outside the ring may be out of date.
+std::string obstacle_of_unknown_node(const RingStep& step, const ControlState& state, NodeId self) {
+    const RingState& ring = state.ring();
+    if (step.kind != RingStep::Kind::replace || ring.member(self) == nullptr ||
+        ring.member(step.node) != nullptr || state.membership.find(step.node) != nullptr)
+        return {};
+    return fmt::format("cluster-replace names {}, which is not a member. CLUSTER NODES lists the ids",
+                       node_name(step.node));
+}
+
 /// Says what forbids this kind of step, a join or a replacement; empty if nothing does.
 std::string obstacle_to_step(const ClusterCore& cluster, const RingStep& step, bool has_old_keys) {
     if (step.kind == RingStep::Kind::replace) {
@@ -277,6 +287,7 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms, boo
     if (obstacle.empty()) obstacle = obstacle_to_step(cluster_, step, terms.has_own_keys && !started_empty);
     if (obstacle.empty() && predecessor != 0)
         obstacle = obstacle_to_succession(predecessor, state_, cluster_);
+    if (obstacle.empty()) obstacle = obstacle_of_unknown_node(step, state_, cluster_.self);
     if (!obstacle.empty()) return refuse(joiner, obstacle);
     // If the join is aborted, the node can't tell its own keys from copies, and needs the tombstones of
     // those.

@@ -21,7 +21,7 @@ import traceback
 from harness.client import ErrorReply, Gone
 from harness.cluster import MINORITY, PATIENT, Cluster, check_equal, form_apart, insist
 from harness.network import Network
-from harness.node import Workplace
+from harness.node import Node, Workplace
 from harness.wait import wait_for
 from cluster_load import Load
 
@@ -350,6 +350,25 @@ def replace(run):
             cluster.wait_settled()
             time.sleep(1)
         check_all(cluster, load)
+        cluster.stop()
+
+
+@scenario
+def replace_a_stranger(run):
+    """a node whose cluster-replace names a node of another cluster is told so, and each side logs that once"""
+    with Workplace("stranger") as root:
+        with Node(run.binary, root, "stranger", ["--cluster-enabled", "yes"]) as stranger:
+            name = stranger.id()
+        cluster = run.cluster(root).form(1)
+        member = cluster.nodes[0]
+        options = [*cluster.options, "--cluster-seeds", member.bus, "--cluster-replace", name]
+        with Node(run.binary, root, "joiner", options) as joiner:
+            refusal = f"cluster-replace names {name}, which is not a member"
+            wait_for("the refusal", lambda: refusal in joiner.log_text())
+            time.sleep(2)  # four more requests
+            for node in (member, joiner):
+                assert node.log_text().count(refusal) == 1, node.log_end()
+            assert "asks to join" not in member.log_text(), member.log_end()
         cluster.stop()
 
 
