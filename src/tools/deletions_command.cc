@@ -67,6 +67,9 @@ Result<int> print_deletions(const std::vector<std::string>& arguments) {
         std::ranges::any_of(*listed, lacks_a_log_at, &ListedDeletion::at_ms))
         fmt::print(
             "A node's log is missing. If that node returns before you restore, list the moments again\n");
+    if (listed->empty() && query.since_ms > system_clock().wall_ms())
+        fmt::print("--since {} lies in the future. Check its date and time zone\n",
+                   time_text(query.since_ms));
     if (listed->empty())
         fmt::print("No flush, and no deletion of {} keys or more; --min-keys lowers that\n", query.min_keys);
     return 0;

@@ -386,6 +386,8 @@ class Clusters(RestoreCase):
             listed = self.torc("deletions", "--from", address(nodes[2]), "--since", since, "--min-keys", 1)
             self.undo(nodes[2], re.search(r"--at (\S+)", listed)[1])
             self.expect(f"{level} DELs in a transaction undone", nodes[0], before)
+        tomorrow = now_ms() + 24 * 3600 * 1000
+        self.assertIn("lies in the future", self.torc("deletions", "--from", address(nodes[2]), "--since", tomorrow))
         nodes[1].call("EVAL", "return redis.call('FLUSHALL')", 0)
         flushes, keys = self.deletions(nodes[2])
         self.assertEqual((list(flushes), keys), (["all databases"], 600))
