@@ -69,6 +69,19 @@ TEST_F(ExactlyOnce, APopBehindAPushIsResentWithIt) {
     EXPECT_EQ(*client.received, ":2\r\n*2\r\n" + bulk("q") + bulk("one") + ":1\r\n");
 }
 
+// The restarted leader is the preferred one, but only the others still have the receipt.
+TEST_F(ExactlyOnce, ALeaderThatRestartsDuringTheElectionLeavesItToTheOthers) {
+    const Connection client = connect(b_);
+    cluster_.net.cut(c_, b_, true);
+    cluster_.net.cut(b_, c_, true);
+    lose_replies_and_leader(client, {"INCR n"});
+    ASSERT_TRUE(cluster_.start(a_));
+    cluster_.run_for(50 * kMs);
+    cluster_.net.heal();
+    EXPECT_EQ(read(client), ":1\r\n");
+    EXPECT_EQ(ask(a_, "GET n"), bulk("1"));
+}
+
 TEST_F(ExactlyOnce, APopOfADeposedLeaderBlocksIfItsElementIsGone) {
     ASSERT_EQ(ask(a_, "RPUSH q one"), ":1\r\n");
     const Connection client = connect(a_);

@@ -23,8 +23,8 @@ PreVote describe_self(const GroupState& state, const Outlet& out) {
             .is_answer = false,
             .is_willing = true,
             .is_amnesiac = state.promise.is_amnesiac,
-            .may_lead =
-                state.may_lead && state.copy.transfer == LocalCopy::Transfer::none && out.reaches_majority()};
+            .may_lead = state.may_lead && state.copy.transfer == LocalCopy::Transfer::none &&
+                        out.reaches_majority() && out.now_ms() >= state.ranks_low_until_ms};
 }
 
 PreElection::PreElection(GroupState& state, const Outlet& out) : state_(state) {

@@ -17,6 +17,8 @@ namespace {
 
 /// Longer than an origin resends a command, so that its receipt is still there.
 constexpr int64_t kBacklogAgeMs = 15'000;
+/// Longer than the others take to elect a new leader, if the restarted node was theirs.
+constexpr int64_t kRanksLowAfterRestartMs = 1000;
 
 }  // namespace
 
@@ -254,9 +256,10 @@ void Group::give_up_copy() {
 void Group::set_members(const GroupMembers& members, GroupHost& host, int64_t now_ms) {
     consensus::GroupState& state = impl_->state;
     if (members.epoch == state.quorum.epoch()) return;
-    // The node's previous process may have granted a lease.
-    if (!std::exchange(impl_->has_had_members, true) && state.stored.term != Term{})
-        state.no_vote_before_ms = now_ms + kLeaseMs;
+    if (!std::exchange(impl_->has_had_members, true) && state.stored.term != Term{}) {
+        state.no_vote_before_ms = now_ms + kLeaseMs;  // the node's previous process may have granted a lease
+        state.ranks_low_until_ms = now_ms + kRanksLowAfterRestartMs;
+    }
     state.quorum = consensus::GroupQuorum(members.epoch != 0 ? members : GroupMembers{});
     impl_->roles.begin_epoch();
     if (members.epoch != 0) {
