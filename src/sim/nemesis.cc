@@ -586,6 +586,7 @@ void Nemesis::end_disk_fault(unsigned machine) {
     disk.clear_faults();
     disk.set_capacity(UINT64_MAX);
     disk_fails_ = false;
+    cluster_.say(fmt::format("machine {}: its disk works again", machine));
     // With such a disk it may have refused to start, or to load: a real process ends then.
     const auto& process = cluster_.machine(machine).process;
     if (process != nullptr && process->node().loading()) cluster_.crash(machine);

@@ -12,7 +12,9 @@ std::optional<std::string> DiskReports::on_tick(DiskState own, int64_t now_ms) {
     const auto has_expired = [now_ms](const auto& fault) { return now_ms >= fault.second.expires_ms; };
     const bool is_new = std::exchange(own_, own) != own;
     has_changed_ |= std::erase_if(faults_, has_expired) != 0 || is_new;
-    if (!is_new && (own == DiskState::healthy || now_ms < next_report_ms_)) return std::nullopt;
+    // A peer that misses the end of a fault would go on refusing writes until its report expires.
+    if (own != DiskState::healthy) repeats_until_ms_ = now_ms + kDiskReportLifetimeMs;
+    if (!is_new && (now_ms >= repeats_until_ms_ || now_ms < next_report_ms_)) return std::nullopt;
     next_report_ms_ = now_ms + kDiskReportIntervalMs;
     return std::string(1, static_cast<char>(own));
 }

@@ -1,5 +1,6 @@
 // Tells the peers of a fault of this node's disk, and keeps what they tell of theirs. A report is repeated
-// while the fault lasts. It expires otherwise, and holds only for the run of the peer that has sent it.
+// while the fault lasts, and so is its end for a while. A report that isn't repeated expires. It holds only
+// for the run of the peer that has sent it.
 //
 // Thread rule: the control thread. Times are monotonic milliseconds.
 #pragma once
@@ -39,6 +40,7 @@ class DiskReports {
     std::map<NodeId, Report> faults_;
     DiskState own_ = DiskState::healthy;
     int64_t next_report_ms_ = 0;
+    int64_t repeats_until_ms_ = INT64_MIN;
     bool has_changed_ = false;
 };
 

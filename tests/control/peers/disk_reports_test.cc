@@ -5,7 +5,7 @@
 namespace torc {
 namespace {
 
-TEST(DiskReports, AFaultIsRepeatedAndItsEndIsToldOnce) {
+TEST(DiskReports, AFaultIsRepeatedAndSoIsItsEndUntilTheFaultsReportHasExpired) {
     DiskReports reports;
     EXPECT_FALSE(reports.on_tick(DiskState::healthy, 0));
     EXPECT_EQ(reports.on_tick(DiskState::full, 25), "\3");
@@ -14,7 +14,9 @@ TEST(DiskReports, AFaultIsRepeatedAndItsEndIsToldOnce) {
     EXPECT_EQ(reports.on_tick(DiskState::full, 225), "\3");
     EXPECT_FALSE(reports.take_changed());
     EXPECT_EQ(reports.on_tick(DiskState::healthy, 250), std::string(1, '\0'));
-    EXPECT_FALSE(reports.on_tick(DiskState::healthy, 1000));
+    EXPECT_FALSE(reports.on_tick(DiskState::healthy, 275));
+    EXPECT_EQ(reports.on_tick(DiskState::healthy, 1000), std::string(1, '\0'));
+    EXPECT_FALSE(reports.on_tick(DiskState::healthy, 2225));
 }
 
 TEST(DiskReports, AReportExpiresAndAMalformedOneIsIgnored) {
