@@ -60,6 +60,24 @@ class DiskFaults : public LeaderClientsFixture, public testing::WithParamInterfa
         // Only the heads come back into memory.
         for (const unsigned machine : {a_, b_, c_}) EXPECT_EQ(ask(machine, "EXISTS {t}h"), ":1\r\n");
     }
+    void store_two_large_lists() {
+        const std::string script = "for i = 1, 600 do redis.call('RPUSH', KEYS[1], i .. ('v'):rep(100)) end";
+        for (const char* const list : {"from", "to"})
+            ask(a_, fmt::format("EVAL \"{}\" 1 {{t}}{}", script, list));
+    }
+    /// All keys are on disk, and each read of `a_` from the n-th on fails. Heals the disk afterwards.
+    std::string ask_while_reads_fail_from(unsigned n, const std::string& line) {
+        move_keys_to_tables();
+        disk(a_).fail_read_at(disk(a_).read_operations() + n, ErrorKind::io, true);
+        const Reply reply = send(a_, kLane, line);
+        cluster_.run_for(4 * kS);
+        heal();
+        return *reply;
+    }
+    void expect_moved(unsigned elements) {
+        EXPECT_EQ(ask(a_, "LLEN {t}from"), fmt::format(":{}\r\n", 600 - elements));
+        EXPECT_EQ(ask(a_, "LLEN {t}to"), fmt::format(":{}\r\n", 600 + elements));
+    }
     void store_large_values(const std::string& options = "") {
         for (int i = 0; i < 20; ++i)
             send(a_, kLane, fmt::format("SET {{t}}large{} {} {}", i, std::string(60'000, 'v'), options));
@@ -191,6 +209,37 @@ TEST_P(DiskFaults, AScriptWhosePageNoReplicaCanReadChangesNothing) {
                 StartsWith("-"));
     heal();
     EXPECT_EQ(ask(a_, "GET {t}n"), bulk("7"));
+}
+
+TEST_P(DiskFaults, AMoveBetweenLargeListsRunsWholeOnAnotherReplicaWhicheverReadFails) {
+    store_two_large_lists();
+    for (unsigned n = 1; n <= 10; ++n) {
+        SCOPED_TRACE(n);
+        EXPECT_THAT(ask_while_reads_fail_from(n, "LMOVE {t}from {t}to LEFT RIGHT"), StartsWith("$"));
+        expect_moved(n);
+    }
+}
+
+TEST_P(DiskFaults, AMoveBetweenTheOnlyCopiesOfLargeListsIsWholeOrAbsentWhicheverReadFails) {
+    ASSERT_EQ(ask(a_, "TORC.RING REPLICATION-FACTOR 1"), kOk);
+    ASSERT_TRUE(run_until(30 * kS, [&] { return cluster_.is_quiet(); }));
+    const NodeId owner = core(0).topology()->ring->owners(shard_of(key_slot("t")))[0];
+    for (a_ = 0; cluster_.machine(a_).id != owner;) ++a_;
+    b_ = (a_ + 1) % 3;
+    c_ = (a_ + 2) % 3;
+    store_two_large_lists();
+    unsigned moved = 0;
+    for (const char* const move :
+         {"LMOVE {t}from {t}to LEFT RIGHT",
+          "EVAL \"return redis.pcall('LMOVE', KEYS[1], KEYS[2], 'LEFT', 'RIGHT')\" 2 {t}from {t}to"}) {
+        const unsigned moved_before = moved;
+        for (unsigned n = 1; n <= 10; ++n) {
+            SCOPED_TRACE(n);
+            moved += ask_while_reads_fail_from(n, move).starts_with("$") ? 1 : 0;
+            expect_moved(moved);
+        }
+        EXPECT_THAT(moved - moved_before, testing::AllOf(testing::Gt(0u), testing::Lt(10u)));
+    }
 }
 
 TEST_P(DiskFaults, ReadinessAndClusterStateAgreeWhenMostLogsHang) {
