@@ -68,9 +68,12 @@ void LockSweeper::sweep(ShardId shard) {
 
 LockSweeper::Suspect& LockSweeper::suspect(const AttemptId& id, bool is_linearizable) {
     const int64_t now_ms = peers_.clock.now_ms();
+    // After a failover, clients have already waited for the failure detector.
+    const Peer* const executor = peers_.plans.topology().peer(id.node);
+    const bool has_failed = executor != nullptr && executor->liveness != Liveness::alive;
     const Suspect fresh{.attempt = {id, is_linearizable},
                         .running_at_ms = now_ms,
-                        .next_check_ms = now_ms + kLockCheckIntervalMs};
+                        .next_check_ms = now_ms + (has_failed ? 0 : kLockCheckIntervalMs)};
     return suspects_.try_emplace(id, fresh).first->second;
 }
 
