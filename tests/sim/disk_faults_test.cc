@@ -1,6 +1,8 @@
 // Clusters with full, unreadable and hanging disks, at both levels (docs/internals/disk-faults.md).
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <list>
 #include <optional>
 
@@ -21,13 +23,20 @@ constexpr std::string_view kOk = "+OK\r\n";
 class DiskFaults : public LeaderClientsFixture, public testing::WithParamInterface<bool> {
   protected:
     DiskFaults() : LeaderClientsFixture(options()) {
+        find_owners();
+        if (GetParam()) find_roles();
+    }
+    /// Sets `a_`, `b_` and `c_` to the owners of {t} in their order, and then to the other machines.
+    void find_owners() {
         const auto topology = core(0).topology();
         const auto owners = topology->ring->owners(shard_of(key_slot("t")));
-        for (unsigned i = 0; i < 3; ++i) {
-            const NodeId id = cluster_.machine(i).id;
-            (id == owners[0] ? a_ : id == owners[1] ? b_ : c_) = i;
-        }
-        if (GetParam()) find_roles();
+        std::array<unsigned, 3> machines = {0, 1, 2};
+        std::ranges::stable_sort(machines, {}, [&](unsigned machine) {
+            return std::ranges::find(owners, cluster_.machine(machine).id) - owners.begin();
+        });
+        a_ = machines[0];
+        b_ = machines[1];
+        c_ = machines[2];
     }
     static SimCluster::Options options() {
         SimCluster::Options options = all_keys_linearizable();
@@ -223,10 +232,7 @@ TEST_P(DiskFaults, AMoveBetweenLargeListsRunsWholeOnAnotherReplicaWhicheverReadF
 TEST_P(DiskFaults, AMoveBetweenTheOnlyCopiesOfLargeListsIsWholeOrAbsentWhicheverReadFails) {
     ASSERT_EQ(ask(a_, "TORC.RING REPLICATION-FACTOR 1"), kOk);
     ASSERT_TRUE(run_until(30 * kS, [&] { return cluster_.is_quiet(); }));
-    const NodeId owner = core(0).topology()->ring->owners(shard_of(key_slot("t")))[0];
-    for (a_ = 0; cluster_.machine(a_).id != owner;) ++a_;
-    b_ = (a_ + 1) % 3;
-    c_ = (a_ + 2) % 3;
+    find_owners();
     store_two_large_lists();
     unsigned moved = 0;
     for (const char* const move :

@@ -205,7 +205,8 @@ Routed KeyRouter::route_flush(const RouteInput& in) {
 bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan, ShardId shard) const {
     if (plan.best < 0 || plan.best == plan.self) return false;
     if (plan.self_stepped_down()) return true;
-    if (client.cluster.request.relayed)  // only this node's disk is worth another hop
+    // A relayed command is relayed again only if it has met a fault of this node's disk.
+    if (client.cluster.request.relayed)
         return plan.self_yields() && peers_.paused.waited_ms(client, PauseReason::disk) > 0;
     if (plan.self_yields() || peers_.plans.was_reassigned(shard)) return true;
     const Replica& best = plan.replicas[static_cast<size_t>(plan.best)];

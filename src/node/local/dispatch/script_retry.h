@@ -35,8 +35,8 @@ bool may_lack_keys(const WorkerCore& worker, const ClientCore& client);
 bool may_meet_damage(const WorkerCore& worker);
 /// Starts recording the command's changes, and returns true, if it may have to be taken back.
 bool prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
-/// Does that for a write that may store one key, and then find a page of another damaged. Its keys must be
-/// locked and loaded.
+/// Starts recording, and returns true, for a write that may store one key and then find a page of another
+/// damaged. The write's keys must be locked and loaded.
 bool prepare_retry_of_write(WorkerCore& worker, const CommandSpec& spec);
 /// Records the keys, locked and loaded, that a command of the script or transaction is about to change.
 /// Returns false if they don't fit into the record.
@@ -55,7 +55,8 @@ bool can_take_back_script(WorkerCore& worker);
 /// For an inner command that has found one of these cells damaged, and has changed nothing. Returns true if
 /// the caller must throw ScriptRunsAgain. Sets Command::was_damaged if all of them were repaired before.
 bool takes_back_for_damage(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names);
-/// The same for a command that has found a page damaged, perhaps after it has stored another key.
+/// Returns true if the caller must throw ScriptRunsAgain for a command that has found a page damaged. Without
+/// other replicas, only a write to several keys is taken back, because it may have stored one of them.
 bool takes_back_for_damaged_page(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args);
 /// Restores the keys, and drops all that replicas and listeners would have been told. The caller commits the
 /// batch, in which the restoring records follow the script's own. `spec` is the outer command's row.
