@@ -477,14 +477,16 @@ class PageOverlay::Set final : public PageSet {
         const PageName name(collection_, page);
         const KeyRef key = name.ref(slot_, store.hash_seed());
         std::vector<LogAddress> not_these;
+        bool has_met_io_error = false;
         for (Lookup found{Lookup::State::cold, nullptr, address};;) {
             const auto stored = store.read(db_, key, found.address);
             if (!stored || !store.install(db_, key, found.address, *stored)) {
                 if (stored && stored->key == key.bytes) throw PageIsDamaged{};
+                has_met_io_error |= !stored && stored.error().kind != ErrorKind::corrupt;
                 not_these.push_back(found.address);
             }
             found = store.lookup_except(db_, key, not_these);
-            if (found.state == Lookup::State::absent) throw PageIsDamaged{};
+            if (found.state == Lookup::State::absent) throw PageIsDamaged{has_met_io_error};
             if (found.state != Lookup::State::resident) continue;
             if (overlay_.reads_some_in_place()) {
                 --overlay_.cold.fetch->reads_in_place;

@@ -27,7 +27,9 @@ class PageSnapshots;
 /// Thrown for a page that must be fetched first, before anything has changed. Only the dispatcher catches it.
 struct PageIsCold {};
 /// Thrown for a page that can't be read any more.
-struct PageIsDamaged {};
+struct PageIsDamaged {
+    bool is_io_error = false;  // the read has failed, and the page may be intact
+};
 
 class PageOverlay {
   public:

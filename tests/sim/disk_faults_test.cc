@@ -248,6 +248,26 @@ TEST_P(DiskFaults, AMoveBetweenTheOnlyCopiesOfLargeListsIsWholeOrAbsentWhichever
     }
 }
 
+TEST_P(DiskFaults, AReplicaKeepsItsCopyWhicheverReadOfAPageFails) {
+    store_two_large_lists();
+    const auto generation = [this] { return (*core(b_).groups)[kGroupOfAllShards].lock()->generation(); };
+    const uint32_t first_generation = generation();
+    const ShardId shard = shard_of(key_slot("t"));
+    for (unsigned n = 1; n <= 10; ++n) {
+        SCOPED_TRACE(n);
+        move_keys_to_tables();
+        disk(b_).fail_read_at(disk(b_).read_operations() + n, ErrorKind::io, true);
+        EXPECT_THAT(ask(a_, "LMOVE {t}from {t}to LEFT RIGHT"), StartsWith("$"));
+        cluster_.run_for(kS);
+        heal();
+        EXPECT_EQ(generation(), first_generation);
+        EXPECT_TRUE(
+            run_until(10 * kS, [&] { return core(b_).forest.root(shard) == core(a_).forest.root(shard); }));
+    }
+    const std::string show = "LRANGE {t}from 0 -1\r\nLRANGE {t}to 0 -1";
+    EXPECT_TRUE(ask(b_, "READONLY\r\n" + show).ends_with(ask(a_, show)));
+}
+
 TEST_P(DiskFaults, ReadinessAndClusterStateAgreeWhenMostLogsHang) {
     for (const unsigned machine : {b_, c_}) process(machine).set_sync_hangs(true);
     send(a_, kLane, "INCR {t}n");

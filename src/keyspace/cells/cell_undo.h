@@ -1,12 +1,13 @@
 // The cells that a script or transaction has replaced, so that it can be taken back and run again. It is used
 // while the ring may still switch to one coordinator, this node is catching up, or another script runs: a
 // script reveals only halfway that it needs a key which it can't use yet, and must then run from its start.
+// It also takes back a follower's entries, or a transaction's step, if a page can't be read halfway.
 //
 // For a cell in pages it keeps the head and a snapshot (keyspace/page_snapshots.h), so the cost is that of
 // the pages that change. Their deltas stay out of the backlog, from which other threads could send them.
 // The pages of a deleted value aren't freed until the recording ends.
 //
-// Thread rule: the worker's thread, under the locks of the command.
+// Thread rule: the thread of its CellStore, under the locks of the noted cells.
 #pragma once
 
 #include <cstddef>
@@ -33,6 +34,12 @@ class CellUndo {
     void begin(size_t max_bytes) {
         is_recording_ = true;
         max_bytes_ = max_bytes;
+    }
+    /// Begins a recording of these keys (a range of KeyRef), unless their cells exceed `max_bytes`.
+    void begin_for(auto&& keys, size_t max_bytes, int64_t now_ms) {
+        begin(max_bytes);
+        for (const KeyRef& key : keys)
+            if (!note(key.bytes, now_ms)) return end();
     }
     size_t max_bytes() const { return max_bytes_; }
     bool is_recording() const { return is_recording_; }

@@ -18,7 +18,7 @@ Record* resident_record(Store& store, const KeyRef& key) {
         const auto stored = store.read(0, key, found.address);
         // A record with a damaged header has no name, and stays in the index.
         if (stored ? stored->key == key.bytes : stored.error().kind != ErrorKind::corrupt)
-            throw PageIsDamaged{};
+            throw PageIsDamaged{.is_io_error = !stored || !stored->value_damaged};
         of_others.push_back(found.address);
     }
 }

@@ -49,14 +49,14 @@ class LockedCell {
     PageOverlay overlay_;
 };
 
-/// Returns the Result of `work`, or `corrupt` if it meets an unreadable record or page.
+/// Returns the Result of `work`, or `corrupt` if it meets a damaged record or page, or `io` if a read fails.
 template <class Work>
 auto unless_damaged(const Work& work) -> decltype(work()) {
     constexpr const char* kUnreadable = "this node's copy of the key can't be read";
     try {
         return work();
-    } catch (const PageIsDamaged&) {
-        return fail(ErrorKind::corrupt, kUnreadable);
+    } catch (const PageIsDamaged& damage) {
+        return fail(damage.is_io_error ? ErrorKind::io : ErrorKind::corrupt, kUnreadable);
     } catch (const ReadOnlyPages::Missing&) {
         return fail(ErrorKind::corrupt, kUnreadable);
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <ranges>
 
 #include "base/scratch.h"
 #include "bus/bus_message.h"
@@ -92,6 +93,7 @@ EntryApplier::Status EntryApplier::change_keys(Mode mode) {
     Status status = Status::broken;
     try {
         if (const Status checked = check_changes(mode); checked != Status::done) return checked;
+        record_undo_if_needed();
         const auto applies = [&](const KeyChange& change) {
             if (is_flush(change.cell)) return apply_flush(cells_, batch_, change.key.shard(), change.cell);
             if (is_delta(change.cell)) return replay(change) || mode.skips_misfits;
@@ -102,12 +104,35 @@ EntryApplier::Status EntryApplier::change_keys(Mode mode) {
         if (std::ranges::all_of(changes_, applies)) status = Status::done;
     } catch (const PageIsCold&) {
         status = Status::must_block;
-    } catch (const PageIsDamaged&) {
-        status = Status::broken;
+    } catch (const PageIsDamaged& damage) {
+        if (damage.is_io_error && (mode.may_retry || !mode.may_block) && take_back())
+            status = mode.may_block ? Status::unreadable : Status::must_block;
     }
     pages_.wanted.clear();
     if (!pages_.empty()) pages_.drop();
+    if (cells_.undo.is_recording()) cells_.undo.end();
     return status;
+}
+
+/// A delta shows which pages it needs only while it is applied, when the earlier changes are already stored.
+void EntryApplier::record_undo_if_needed() {
+    const auto may_read_pages = [this](const KeyChange& change) {
+        return is_delta(change.cell) && store_.has_cold(pages_of(0), change.key.shard());
+    };
+    if (changes_.empty() || std::none_of(changes_.begin() + 1, changes_.end(), may_read_pages)) return;
+    // The undo can't restore a flushed shard, or a damaged record that load() has dropped.
+    if (!batch_.empty() || std::ranges::any_of(changes_, is_flush, &KeyChange::cell)) return;
+    cells_.undo.begin_for(changes_ | std::views::transform(&KeyChange::key), kSizeLimits.collection_bytes,
+                          now_ms_);
+}
+
+/// Restores the keys as they were before the run. Returns false if that isn't possible.
+bool EntryApplier::take_back() {
+    pages_.drop();
+    if (batch_.empty()) return true;
+    if (!cells_.undo.is_recording() || !cells_.undo.can_roll_back()) return false;
+    cells_.undo.roll_back(batch_, now_ms_);
+    return true;
 }
 
 /// Validates the leader's bytes, and brings the keys into memory.

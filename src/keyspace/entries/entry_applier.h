@@ -26,7 +26,7 @@ class EntryApplier {
         /// For a state transfer, in which a key may be ahead of the entries: deltas and patches that don't
         /// fit are skipped.
         bool skips_misfits = false;
-        /// A disk that fails to read a key's record gives Status::unreadable instead of Status::broken.
+        /// A disk that fails to read a record or page gives Status::unreadable instead of Status::broken.
         bool may_retry = false;
     };
     enum class Status : uint8_t {
@@ -67,6 +67,8 @@ class EntryApplier {
     bool lock(ShardId position_shard, bool may_block);
     Status change_keys(Mode mode);
     Status check_changes(Mode mode);
+    void record_undo_if_needed();
+    bool take_back();
     bool load(const KeyRef& key);
     void overwrite(const KeyChange& change);
     bool replay(const KeyChange& change);

@@ -18,7 +18,7 @@ constexpr int64_t kPacedAnswersPerSecond = 32;
 constexpr int64_t kUnwantedTransferMs = 5000;
 /// The backlog needn't hold more than the leader writes while so much of the tail is applied.
 constexpr uint64_t kLastTailBytes = uint64_t{256} << 10;
-constexpr unsigned kMaxFailedRedoSteps = 20;
+constexpr unsigned kMaxFailedRedoSteps = 100;
 
 size_t largest_answer_bytes(GroupId group) {
     return group == kGroupOfAllShards ? CopyReader::kLargestAnswerBytes : kShardAnswerBytes;

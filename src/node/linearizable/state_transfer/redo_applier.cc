@@ -74,7 +74,10 @@ Result<void> RedoApplier::apply(std::string_view changes, const std::optional<Re
     std::optional<StoredPosition> position;
     if (target) position = StoredPosition{group_, target->generation, target->position, target->time_ms};
     EntryApplier applier(cells_.store(), cells_.cluster());
-    const auto outcome = applier.apply(changes, position, {true, skips_misfits}, now_ms);
+    const EntryApplier::Mode mode{.may_block = true, .skips_misfits = skips_misfits, .may_retry = true};
+    const auto outcome = applier.apply(changes, position, mode, now_ms);
+    if (outcome.status == EntryApplier::Status::unreadable)
+        return fail(ErrorKind::io, "the disk has failed to read a key that the leader's changes replace");
     if (outcome.status != EntryApplier::Status::done)
         return fail(ErrorKind::corrupt, "the leader's changes can't be applied to this node's copy");
     if (target) lsn_ = outcome.lsn;
