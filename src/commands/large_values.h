@@ -17,6 +17,9 @@ class LargeValues {
     /// Returns the pages that `record` names, or else new ones, which the stored value must then name.
     /// Returns null if the value has to stay one record. The pages are valid until the command ends.
     virtual PageSet* pages(std::string_view key, std::string_view record) = 0;
+    /// See prepare_put() below. `record` names pages.
+    virtual void prepare_put(std::string_view /*key*/, std::string_view /*record*/,
+                             int64_t /*expire_at_ms*/) {}
     /// Renames an existing key with its expiry, and replaces any value of `to`.
     virtual void rename(std::string_view from, std::string_view to) = 0;
     /// Copies an existing key with its expiry to `target`, a database of the same node.
@@ -37,6 +40,13 @@ inline PageSet* pages_of_value(Keyspace& keys, std::string_view key, std::string
 /// Returns the pages that the record names, or null. It never creates any.
 inline PageSet* named_pages(Keyspace& keys, std::string_view key, std::string_view record) {
     return names_pages(record) ? pages_of_value(keys, key, record) : nullptr;
+}
+
+/// Does the part of a collection's Keyspace::put() that reads pages. Any such read may end the
+/// command, which is undone only if it has stored no key yet. So a command that stores several keys first
+/// prepares all but the first. It must then put exactly these records.
+inline void prepare_put(Keyspace& keys, std::string_view key, std::string_view record, int64_t expire_at_ms) {
+    if (names_pages(record)) keys.large_values()->prepare_put(key, record, expire_at_ms);
 }
 
 /// As Keyspace::look(), for a command that doesn't use the bytes: it reads no page of a string.

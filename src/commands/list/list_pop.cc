@@ -9,6 +9,7 @@
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/families.h"
+#include "commands/large_values.h"
 #include "commands/list/list_argument.h"
 #include "resp/number.h"
 
@@ -144,6 +145,7 @@ PopResult move(Call& call, ListEnd from, ListEnd to) {
     if (!target) return PopResult::replied;
     source->list.erase(index);
     push(target->list, to, element);
+    prepare_put(call.keys, target_key, target->list.bytes(), target->expire_at_ms);
     store_list(call, source_key, *source, false);
     store_list(call, target_key, *target, true);
     call.reply.bulk(element);

@@ -3,11 +3,13 @@
 #include <vector>
 
 #include "base/random/thread_rng.h"
+#include "commands/collection_limit.h"
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/keys/collection_scan.h"
+#include "commands/large_values.h"
 #include "commands/random_count.h"
 #include "commands/set/set_access.h"
 
@@ -72,12 +74,15 @@ void smove(Call& call) {
     auto target = find_set_to_change(call, to);
     if (!target) return;
     if (from == to) return call.reply.integer(source->members.contains(member));
-    if (!source->members.erase(member)) return call.reply.integer(0);
+    if (!source->members.contains(member)) return call.reply.integer(0);
     const SetLimits limits = set_limits(call);
     if (!target->exists) target->members.expect(member, 1, limits);
     const bool grows = target->members.add(member, limits);
-    // The target is stored first, since only that can fail.
-    if (grows && !store_set(call, to, *target)) return;
+    // A refusal doesn't undo changes to the source's pages.
+    if (grows && !collection_fits(call, target->members.bytes().size())) return;
+    source->members.erase(member);
+    if (!source->members.empty()) prepare_put(call.keys, from, source->members.bytes(), source->expire_at_ms);
+    if (grows) store_set(call, to, *target);
     store_set(call, from, *source);
     call.reply.integer(1);
 }

@@ -8,6 +8,15 @@
 #include "commands/large_values.h"
 
 namespace torc {
+namespace {
+
+void choose_stream_layout(Call& call, std::string_view key, StreamValue& stream) {
+    stream.leave_pages();
+    if (stream.wants_pages())
+        if (PageSet* const pages = pages_of_value(call.keys, key, {})) stream.move_to_compact_pages(*pages);
+}
+
+}  // namespace
 
 std::optional<FoundStream> find_stream(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
@@ -23,11 +32,13 @@ std::optional<FoundStream> find_existing_stream(Call& call) {
     return call.refuse(errors::kNoSuchKey);
 }
 
+void prepare_stream(Call& call, std::string_view key, FoundStream& found) {
+    choose_stream_layout(call, key, found.stream);
+    prepare_put(call.keys, key, found.stream.bytes(), found.expire_at_ms);
+}
+
 void store_stream(Call& call, std::string_view key, FoundStream& found, BlockedReaders readers) {
-    found.stream.leave_pages();
-    if (found.stream.wants_pages())
-        if (PageSet* const pages = pages_of_value(call.keys, key, {}))
-            found.stream.move_to_compact_pages(*pages);
+    choose_stream_layout(call, key, found.stream);
     if (readers == BlockedReaders::may_be_served)
         call.keys.put(key, ValueType::stream, found.stream.bytes(), found.expire_at_ms);
     else

@@ -31,6 +31,8 @@ std::optional<FoundStream> find_existing_stream(Call& call);
 
 /// Whether a change may give blocked readers something. Only then are they run, since there may be thousands.
 enum class BlockedReaders : uint8_t { keep_waiting, may_be_served };
+/// Reads the pages that store_stream() needs, as prepare_put() in commands/large_values.h describes.
+void prepare_stream(Call& call, std::string_view key, FoundStream& found);
 /// An empty stream keeps its key.
 void store_stream(Call& call, std::string_view key, FoundStream& found,
                   BlockedReaders readers = BlockedReaders::may_be_served);

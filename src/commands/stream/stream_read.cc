@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 
 #include "commands/blocking.h"
 #include "commands/effects/replica_feed.h"
@@ -146,6 +147,27 @@ bool read_after(Call& call, std::string_view key, const StreamValue& stream, Str
     return true;
 }
 
+/// A stream that XREADGROUP has changed, and stores when it has read all others.
+struct ChangedStream : FoundStream {
+    BlockedReaders readers = BlockedReaders::keep_waiting;
+};
+using ChangedStreams = std::map<std::string_view, ChangedStream>;
+
+/// A command may name a stream more than once.
+ChangedStream& open_stream(Call& call, std::string_view key, ChangedStreams& streams) {
+    const auto known = streams.find(key);
+    if (known == streams.end())
+        return streams.emplace(key, ChangedStream{*find_stream(call, key)}).first->second;
+    call.keys.find(key);  // counts the hit
+    return known->second;
+}
+
+void store_streams(Call& call, ChangedStreams& streams) {
+    if (streams.size() > 1)
+        for (auto& [key, changed] : streams) prepare_stream(call, key, changed);
+    for (auto& [key, changed] : streams) store_stream(call, key, changed, changed.readers);
+}
+
 /// Replies with the consumer's pending entries after `after`.
 void read_history(Call& call, std::string_view key, FoundStream& found, const ReadRequest& request,
                   StreamId after) {
@@ -173,7 +195,6 @@ void read_history(Call& call, std::string_view key, FoundStream& found, const Re
     }
     reader.finish(false);
     found.stream.groups().put(group);
-    store_stream(call, key, found, BlockedReaders::keep_waiting);
 }
 
 /// With CLAIM, each entry comes with its idle time and its delivery count.
@@ -227,7 +248,7 @@ std::vector<StreamId> take_late(const StreamValue& stream, StreamGroup& group, s
 }
 
 /// Delivers new and claimed entries. If there are none, it returns false without a reply.
-bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRequest& request) {
+bool read_new(Call& call, std::string_view key, ChangedStream& found, const ReadRequest& request) {
     StreamGroup group = *found.stream.groups().find(request.group);
     const auto from = group.last_id.next();
     // The entries read, less those trimmed, give the probable index.
@@ -261,17 +282,17 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     const bool passes_on = call.node.cluster() != nullptr && count == max_count &&
                            (!cursor.at_end() || group.find_consumer(StreamGroup::kLateConsumer));
     found.stream.groups().put(group);
-    store_stream(call, key, found, passes_on ? BlockedReaders::may_be_served : BlockedReaders::keep_waiting);
+    if (passes_on) found.readers = BlockedReaders::may_be_served;
     return any;
 }
 
 /// Returns the time at which the first pending entry becomes idle enough for CLAIM.
-int64_t first_claim_ms(Call& call, const ReadRequest& request) {
+int64_t first_claim_ms(const ChangedStreams& streams, const ReadRequest& request) {
     int64_t oldest_ms = std::numeric_limits<int64_t>::max() - *request.claim_idle_ms;
-    for (size_t i = 0; i < request.keys; ++i) {
-        const auto found = find_stream(call, request.key(call, i), Keyspace::kNoTrace);
-        found->stream.groups().find(request.group)->walk_by_time([&](const PendingEntry& first) {
-            if (!found->stream.contains(first.id)) return true;
+    for (const auto& named : streams) {
+        const StreamValue& stream = named.second.stream;
+        stream.groups().find(request.group)->walk_by_time([&](const PendingEntry& first) {
+            if (!stream.contains(first.id)) return true;
             oldest_ms = std::min(oldest_ms, first.delivered_ms);
             return false;
         });
@@ -280,8 +301,7 @@ int64_t first_claim_ms(Call& call, const ReadRequest& request) {
 }
 
 /// Blocks the client. XREAD's `$` becomes a fixed id, so that the next run sees the entries added meanwhile.
-void wait_from(Call& call, const ReadRequest& request, const std::vector<StreamId>& ids) {
-    const int64_t claim_ms = request.claim_idle_ms ? first_claim_ms(call, request) : 0;
+void wait_from(Call& call, const ReadRequest& request, const std::vector<StreamId>& ids, int64_t claim_ms) {
     wait_for_elements(call, *request.deadline_ms, &ReplyWriter::null_array);
     if (call.client.block.kind == Block::Kind::none) return;
     again_ms(call.client.block) = claim_ms;
@@ -300,23 +320,27 @@ void read(Call& call, bool of_group) {
     if (!ids) return;
     const size_t mark = call.reply.begin_deferred();
     size_t streams = 0;
+    ChangedStreams changed;
     for (size_t i = 0; i < request->keys; ++i) {
         const std::string_view key = request->key(call, i);
-        auto found = find_stream(call, key);
         if (!of_group) {
-            streams += read_after(call, key, found->stream, (*ids)[i], request->max_count) ? 1 : 0;
+            streams +=
+                read_after(call, key, find_stream(call, key)->stream, (*ids)[i], request->max_count) ? 1 : 0;
         } else if (request->id(call, i) == ">") {
-            streams += read_new(call, key, *found, *request) ? 1 : 0;
+            streams += read_new(call, key, open_stream(call, key, changed), *request) ? 1 : 0;
         } else {
-            read_history(call, key, *found, *request, (*ids)[i]);
+            read_history(call, key, open_stream(call, key, changed), *request, (*ids)[i]);
             ++streams;
         }
     }
+    const bool waits_to_claim = streams == 0 && request->deadline_ms && request->claim_idle_ms;
+    const int64_t claim_ms = waits_to_claim ? first_claim_ms(changed, *request) : 0;
+    store_streams(call, changed);
     if (streams != 0) {
         call.reply.resp3() ? call.reply.end_deferred_map(mark, streams)
                            : call.reply.end_deferred_array(mark, streams);
     } else if (request->deadline_ms) {
-        wait_from(call, *request, *ids);
+        wait_from(call, *request, *ids, claim_ms);
     } else {
         call.reply.null_array();
     }

@@ -29,7 +29,6 @@
 #include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
 #include "types/large_string.h"
-#include "types/stream/stream_value.h"
 
 namespace torc {
 namespace {
@@ -760,21 +759,19 @@ PageSet& CellKeyspace::pages_of_head(const KeyRef& key, std::string_view head) {
     return run_.pages.open(0, key.slot, page_owner(ValueType::cell, head)->collection);
 }
 
-CellKeyspace::Opened& CellKeyspace::open(const KeyRef& key, uint64_t collection) {
+OpenedCell& CellKeyspace::open(const KeyRef& key, uint64_t collection) {
     for (size_t i = 0; i < opened_in_use_; ++i)
-        if (opened_[i]->pages->all.collection() == collection) return *opened_[i];
-    if (opened_in_use_ == opened_.size()) opened_.push_back(std::make_unique<Opened>());
-    Opened& opened = *opened_[opened_in_use_++];
-    opened.recorder.clear();
-    opened.recorder.uses_all_kinds = run_.cells->may_send_group_edits || run_.is_linearizable;
-    opened.pages.emplace(run_.pages.open(0, key.slot, collection)).elements.journal = &opened.recorder;
+        if (opened_[i]->pages().all.collection() == collection) return *opened_[i];
+    if (opened_in_use_ == opened_.size()) opened_.push_back(std::make_unique<OpenedCell>());
+    OpenedCell& opened = *opened_[opened_in_use_++];
+    opened.open(run_.pages.open(0, key.slot, collection), run_.cells->may_send_group_edits || run_.is_linearizable);
     return opened;
 }
 
 PageSet* CellKeyspace::pages(std::string_view key, std::string_view record) {
     const auto owner = page_owner(ValueType::list, record);
     wants_pages_ |= !owner;  // the cell moves into pages after put()
-    return owner ? &open(ref(key), owner->collection).pages->elements : nullptr;
+    return owner ? &open(ref(key), owner->collection).pages().elements : nullptr;
 }
 
 std::string_view CellKeyspace::whole_of(const KeyRef& key) {
@@ -789,24 +786,23 @@ std::string_view CellKeyspace::whole_of(const KeyRef& key) {
 
 // ---- own writes
 
+void CellKeyspace::prepare_put(std::string_view key, std::string_view record, int64_t expire_at_ms) {
+    const KeyRef at = ref(key);
+    OpenedCell& opened = open(at, page_owner(ValueType::list, record)->collection);
+    const std::string_view head = bytes_of(at);
+    opened.write(out_, patch_, CellView::of_valid(head), stamp(head), record, expire_at_ms);
+    (void)whole_if_shrunk(opened.pages().all);  // loads the pages that store_head() will read
+    opened.keep_for_next_write(out_, patch_);
+}
+
 void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms,
                              bool increments) {
     CellView head = CellView::of_valid(bytes_of(key));
     head.keep_digest();
-    const uint64_t collection = page_owner(ValueType::list, record)->collection;
-    TORC_CHECK(is_paged_cell(head.bytes()) &&
-               page_owner(ValueType::cell, head.bytes())->collection == collection);
-    Opened& opened = open(key, collection);
-    if (increments) opened.recorder.mark_increment();
-    if (PageSet* const pages = &opened.pages->elements; head.type() == ValueType::stream)
-        opened.recorder.compare_streams(StreamValue(*head.plain_value(), pages), StreamValue(record, pages));
-    const PagedWrite write{stamp(head.bytes()), record, expire_at_ms, opened.recorder.changes()};
-    CellView next;
-    const auto delta = write_paged(out_, head, *opened.pages, write, &next);
-    if (!delta) throw PageIsDamaged{};
-    write_delta(patch_, *delta);
-    opened.recorder.clear();
-    store_head(key, opened.pages->all, head, next);
+    OpenedCell& opened = open(key, page_owner(ValueType::list, record)->collection);
+    if (increments) opened.mark_increment();
+    const CellView next = opened.write(out_, patch_, head, stamp(head.bytes()), record, expire_at_ms);
+    store_head(key, opened.pages().all, head, next);
     run_.cells->note_delta(key, patch_);
 
     if (!run_.is_linearizable) {
@@ -829,12 +825,16 @@ void CellKeyspace::page_string(const KeyRef& key) {
         cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
 }
 
-/// Stores the head in `out_`, of which `after` is a view. A cell that has shrunk enough leaves its pages.
+/// The whole cell of the head in `out_`, if it has shrunk enough to leave its pages.
+std::optional<std::string> CellKeyspace::whole_if_shrunk(PageSet& pages) const {
+    return cell_weight(out_) < run_.cells->cluster().least_kept_paged() ? whole_cell(out_, pages) : std::nullopt;
+}
+
+/// Stores the head in `out_`, of which `after` is a view.
 void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView& before,
                               const CellView& after) {
     Record* const old = record(key);
-    std::optional<std::string> whole;
-    if (cell_weight(out_) < run_.cells->cluster().least_kept_paged()) whole = whole_cell(out_, pages);
+    const std::optional<std::string> whole = whole_if_shrunk(pages);
     run_.pages.store(pages);
     // The head is stored even if a whole cell follows, because its bound says which pages to free.
     cached_record_ = run_.cells->write(run_.batch, key, old, out_, after, &before);

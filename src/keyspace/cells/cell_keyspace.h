@@ -18,6 +18,7 @@
 #include "cluster/wire/node_id.h"
 #include "keyspace/cells/cell_walk.h"
 #include "keyspace/cells/cluster_database.h"
+#include "keyspace/cells/opened_cell.h"
 #include "keyspace/cluster_state/actor_history.h"
 #include "keyspace/keyspace.h"
 #include "repl/cell/cell.h"
@@ -54,6 +55,7 @@ class CellKeyspace final : public StoreKeyspace {
     void set_expiry(std::string_view key, int64_t at_ms) override;
     uint64_t memory_usage(std::string_view key) override;
     PageSet* pages(std::string_view key, std::string_view record) override;
+    void prepare_put(std::string_view key, std::string_view record, int64_t expire_at_ms) override;
     void rename(std::string_view from, std::string_view to) override;
     void copy(std::string_view from, Keyspace& target, std::string_view to) override;
 
@@ -178,16 +180,12 @@ class CellKeyspace final : public StoreKeyspace {
     static bool is_due_for_trim(std::string_view heavy_cell);
 
     // ---- cells in pages
-    /// The pages of a cell that the running command has asked for, and what it has done to its elements.
-    struct Opened {
-        std::optional<CellPages> pages;
-        DeltaRecorder recorder;
-    };
-    Opened& open(const KeyRef& key, uint64_t collection);
+    OpenedCell& open(const KeyRef& key, uint64_t collection);
     PageSet& pages_of_head(const KeyRef& key, std::string_view head);
     /// As bytes_of(), and never a head.
     std::string_view whole_of(const KeyRef& key);
     std::string_view without_pages(std::string_view cell);
+    std::optional<std::string> whole_if_shrunk(PageSet& pages) const;
     void put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms, bool increments);
     void page_string(const KeyRef& key);
     void store_head(const KeyRef& key, PageSet& pages, const CellView& before, const CellView& after);
@@ -220,7 +218,7 @@ class CellKeyspace final : public StoreKeyspace {
     std::map<DbId, ClusterDatabase> others_;
     mutable CellWalk cell_walk_{run_};
     std::vector<Draft> drafts_;  // the oldest one first
-    std::vector<std::unique_ptr<Opened>> opened_;  // used again and again
+    std::vector<std::unique_ptr<OpenedCell>> opened_;  // used again and again
     size_t opened_in_use_ = 0;
     bool wants_pages_ = false;  // the running command has asked for new ones
     std::string out_;

@@ -120,6 +120,10 @@ PageSet* ClusterDatabase::pages(std::string_view key, std::string_view record) {
     return cells_.pages(name_of(key).view(), record);
 }
 
+void ClusterDatabase::prepare_put(std::string_view key, std::string_view record, int64_t expire_at_ms) {
+    cells_.prepare_put(name_of(key).view(), record, expire_at_ms);
+}
+
 void ClusterDatabase::rename(std::string_view from, std::string_view to) {
     cells_.rename(name_of(from).view(), name_of(to).view());
 }

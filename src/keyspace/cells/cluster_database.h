@@ -52,6 +52,7 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
                       int64_t expire_at_ms) override;
 
     PageSet* pages(std::string_view key, std::string_view record) override;
+    void prepare_put(std::string_view key, std::string_view record, int64_t expire_at_ms) override;
     void rename(std::string_view from, std::string_view to) override;
     void copy(std::string_view from, Keyspace& target, std::string_view to) override;
 

@@ -340,11 +340,8 @@ template <bool kShort>
         run.pages.drop();
         run.news.take_back();
         client.reply.rewind(mark);
-        if (!worker.batch.is_touched()) {
-            if (may_wait_for_sound_pages(worker, client, *command.spec)) return RowEnd::needs_replicas;
-        } else if (takes_back_for_damaged_page(worker, client, *command.spec, args)) {
-            throw ScriptRunsAgain{};
-        }
+        if (!worker.batch.is_touched() && may_wait_for_sound_pages(worker, client, *command.spec))
+            return RowEnd::needs_replicas;
         refuse_for_damaged_page(worker, client);
     } catch (const KeyRefused& refused) {
         run.news.for_replicas.clear();
@@ -360,7 +357,7 @@ Outcome ask_others_for_pages(WorkerCore& worker, ClientCore& client, const Prepa
     return ask_others(worker, client, command, args);
 }
 
-/// For a command that was taken back. If a repair hasn't helped, the disk probably fails to read.
+/// For a script or transaction that was taken back. If a repair hasn't helped, the disk probably fails to read.
 Outcome recover_from_damage(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
     const ClusterClient::Command& state = client.cluster.command;
     if (!state.was_damaged) return ask_others_for_pages(worker, client, command, args);
@@ -479,13 +476,11 @@ template <bool kShort>
         if (prepare_retry(worker, client, spec) && client.feeder == nullptr)
             held = std::make_unique<HeldAccounting>(client, spec, args);
     }
-    const bool may_be_recorded = walks || (!kShort && !command.one_key && prepare_retry_of_write(worker, spec));
     if (!kShort && runs_lua(spec)) show_to_monitors(worker, client, spec, args);  // ahead of its commands
     const unsigned db = client.state->db.load(std::memory_order_relaxed);
     try {
         const RowEnd end = run_if_resident<kShort>(worker, client, command, args, mark);
         if (__builtin_expect(end != RowEnd::done, 0)) {
-            if (may_be_recorded) keep_script(worker);
             if (walks) end_walk(run);
             return end == RowEnd::needs_disk ? start_fetch(worker, client)
                                              : ask_others_for_pages(worker, client, command, args);
@@ -494,7 +489,7 @@ template <bool kShort>
         held.reset();
         return retry_script(worker, client, command, args, mark, db);
     }
-    if (__builtin_expect(may_be_recorded, 0)) {
+    if (__builtin_expect(walks, 0)) {
         keep_script(worker);
         if (held != nullptr) std::exchange(held, nullptr)->keep();
     }
@@ -751,7 +746,7 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
         pages.undo_step();
         worker.run.news.take_back();
         client.reply.rewind(mark);
-        runs_again = takes_back_for_damaged_page(worker, client, spec, args);
+        runs_again = takes_back_for_damage(worker, client, cell_names_of(worker, client, spec, args));
         if (!runs_again) refuse_for_damaged_page(worker, client);
     } catch (const KeyRefused& refused) {
         client.reply.rewind(mark);

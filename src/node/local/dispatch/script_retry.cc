@@ -12,7 +12,6 @@
 #include "keyspace/cells/cell_store.h"
 #include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/gates.h"
-#include "repl/paged/paged_cell.h"
 
 namespace torc {
 namespace {
@@ -49,24 +48,6 @@ void watch_again(RunningCommand& run, const std::shared_ptr<WatchState>& watch) 
         run.watches.add(run.shard_of_key(key.name), key.table_db, key.name, key.expired, watch);
 }
 
-bool has_other_replicas(const WorkerCore& worker) {
-    return worker.coordinator != nullptr && worker.coordinator->topology().ring->owners(0).size() > 1;
-}
-
-/// Notes the cells to repair, if the running command can be taken back.
-bool prepare_repair(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names) {
-    if (names.empty() || !may_meet_damage(worker) || worker.workspace_run != nullptr ||
-        !can_take_back_script(worker))
-        return false;
-    auto& damaged = client.cluster.command.damaged_keys;
-    if (damaged == nullptr) damaged = std::make_unique<std::set<std::string>>();
-    const size_t known = damaged->size();
-    damaged->insert(names.begin(), names.end());
-    client.cluster.command.was_damaged = damaged->size() == known || !has_other_replicas(worker);
-    client.cluster.attempt.met_damage = true;
-    return true;
-}
-
 }  // namespace
 
 bool is_irreversible(const CommandSpec& spec) {
@@ -91,7 +72,8 @@ bool may_lack_keys(const WorkerCore& worker, const ClientCore& client) {
 }
 
 bool may_meet_damage(const WorkerCore& worker) {
-    return worker.coordinator != nullptr && !worker.run.store.is_all_in_memory();
+    return worker.coordinator != nullptr && !worker.run.store.is_all_in_memory() &&
+           worker.coordinator->topology().ring->owners(0).size() > 1;
 }
 
 bool prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
@@ -101,22 +83,6 @@ bool prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSp
     if (!may_retry) return false;
     if (worker.run.cells != nullptr) worker.run.cells->undo.begin(max_undo_bytes(worker.node.config.live));
     return true;
-}
-
-bool prepare_retry_of_write(WorkerCore& worker, const CommandSpec& spec) {
-    RunningCommand& run = worker.run;
-    const auto is_in_pages = [&run](const KeyRef& key) {
-        const Record* const record = run.store.lookup(0, key).record;
-        return record != nullptr && is_paged_cell(record->value());
-    };
-    if (run.known.size() < 2 || (spec.flags & (kWrite | kInternal)) != kWrite || !may_meet_damage(worker) ||
-        std::ranges::none_of(run.known, is_in_pages))
-        return false;
-    CellUndo& undo = run.cells->undo;
-    undo.begin(max_undo_bytes(worker.node.config.live));
-    const auto note = [&](const KeyRef& key) { return undo.note(key.bytes, worker.now_ms); };
-    if (!std::ranges::all_of(run.known, note)) undo.end();
-    return undo.is_recording();
 }
 
 bool record_inner_command(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args) {
@@ -166,34 +132,47 @@ bool can_take_back_script(WorkerCore& worker) {
 }
 
 bool takes_back_for_damage(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names) {
-    return has_other_replicas(worker) && prepare_repair(worker, client, names);
+    if (names.empty() || !may_meet_damage(worker) || worker.workspace_run != nullptr ||
+        !can_take_back_script(worker))
+        return false;
+    auto& damaged = client.cluster.command.damaged_keys;
+    if (damaged == nullptr) damaged = std::make_unique<std::set<std::string>>();
+    const size_t known = damaged->size();
+    damaged->insert(names.begin(), names.end());
+    client.cluster.command.was_damaged = damaged->size() == known;
+    client.cluster.attempt.met_damage = true;
+    return true;
 }
 
-bool takes_back_for_damaged_page(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
-    if (worker.run.cells == nullptr) return false;
+std::vector<std::string> cell_names_of(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
+                                       Args args) {
     std::vector<std::string> names;
+    if (worker.run.cells == nullptr) return names;
     holds_for_any_key(worker, client, spec, args, [&](DbId db, std::string_view key) {
         names.emplace_back(worker.run.name_of(db, key).view());
         return false;
     });
-    const bool may_be_half_done = names.size() > 1 && has_effects(spec);
-    return (may_be_half_done || has_other_replicas(worker)) && prepare_repair(worker, client, names);
+    return names;
 }
 
-void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+void take_back_changes(WorkerCore& worker) {
     RunningCommand& run = worker.run;
     if (run.cells != nullptr)
         run.cells->undo.roll_back(run.batch, worker.now_ms);
     else
         worker.undo.roll_back(run.batch, run.pages);
-    take_back_function_calls(worker);
     run.changes.clear();
     run.patched_changes.clear();
     run.long_contexts.clear();
     run.ready.clear();
     run.news.clear();
     worker.effects.clear();
-    if (runs_queue(spec) && client.state->watch != nullptr) watch_again(run, client.state->watch);
+}
+
+void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    take_back_changes(worker);
+    take_back_function_calls(worker);
+    if (runs_queue(spec) && client.state->watch != nullptr) watch_again(worker.run, client.state->watch);
     if (client.needs_script_lock) return;
     const ClusterClient::Attempt attempt = std::exchange(client.cluster.attempt, {});
     if (attempt.met_damage) return;

@@ -2,8 +2,8 @@
 // may switch to one coordinator (keyspace/cells/cell_undo.h). The command is then routed again, waits for the
 // switch, and runs from its start. The same goes for an undeclared key while this node is catching up
 // (node/leaderless/repair/catch_up.h), and for an optimistic script that meets a lock (optimistic_script.h).
-// A script, a transaction or a write to several keys that finds this node's copy damaged is taken back too,
-// and waits for the repair.
+// A script or any transaction that finds this node's copy damaged is taken back too, and waits for the
+// repair.
 //
 // Thread rule: the worker's thread, under the command's locks.
 #pragma once
@@ -31,13 +31,10 @@ bool is_irreversible(const CommandSpec& spec);
 bool has_irreversible_script(const ClientState& client);
 /// True if the client's script may meet a key that this cluster node can't use yet.
 bool may_lack_keys(const WorkerCore& worker, const ClientCore& client);
-/// True if a command on this cluster node may find a record damaged or unreadable.
+/// True if a command may find a record damaged that other replicas have.
 bool may_meet_damage(const WorkerCore& worker);
 /// Starts recording the command's changes, and returns true, if it may have to be taken back.
 bool prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
-/// Starts recording, and returns true, for a write that may store one key and then find a page of another
-/// damaged. The write's keys must be locked and loaded.
-bool prepare_retry_of_write(WorkerCore& worker, const CommandSpec& spec);
 /// Records the keys, locked and loaded, that a command of the script or transaction is about to change.
 /// Returns false if they don't fit into the record.
 bool record_inner_command(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args);
@@ -55,11 +52,13 @@ bool can_take_back_script(WorkerCore& worker);
 /// For an inner command that has found one of these cells damaged, and has changed nothing. Returns true if
 /// the caller must throw ScriptRunsAgain. Sets Command::was_damaged if all of them were repaired before.
 bool takes_back_for_damage(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names);
-/// Returns true if the caller must throw ScriptRunsAgain for a command that has found a page damaged. Without
-/// other replicas, only a write to several keys is taken back, because it may have stored one of them.
-bool takes_back_for_damaged_page(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args);
+/// The cell names of an inner command's keys, on a cluster.
+std::vector<std::string> cell_names_of(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
+                                       Args args);
 /// Restores the keys, and drops all that replicas and listeners would have been told. The caller commits the
-/// batch, in which the restoring records follow the script's own. `spec` is the outer command's row.
+/// batch, in which the restoring records follow the command's own.
+void take_back_changes(WorkerCore& worker);
+/// Calls take_back_changes(), and prepares the client for the next run. `spec` is the script's row or EXEC's.
 void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec& spec);
 
 }  // namespace torc
