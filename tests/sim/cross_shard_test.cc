@@ -3,6 +3,7 @@
 #include "keyspace/cluster_state/transaction_state.h"
 #include "node/local/core/node_core.h"
 #include "sim/cluster_probes.h"
+#include "tests/keyspace/walks/failed_reads.h"
 #include "tests/sim/leader_clients_fixture.h"
 
 namespace torc {
@@ -46,6 +47,9 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
     /// changed.
     Connection begin_move(uint64_t steps) {
         ask(connect(0), {"DEL " + x_, "DEL " + y_, "RPUSH " + x_ + " job"});
+        return send_move(steps);
+    }
+    Connection send_move(uint64_t steps) {
         const Connection client = connect(0);
         write(client, {move_});
         for (int i = 0; i < 100'000 && steps != 0; ++i) {
@@ -126,6 +130,24 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
 
     std::string x_, y_, move_;
 };
+
+TEST_P(CrossShard, AMovedElementSurvivesWhicheverReadOfTheTargetFails) {
+    ask(0, "EVAL \"for i = 1, 600 do redis.call('RPUSH', KEYS[1], i .. ('v'):rep(100)) end\" 1 " + y_);
+    SimDisk& disk = *cluster_.machine(2).disk;
+    for (unsigned n = 1; n <= 4;
+         ++n) {  // the lock table, the head, a page of elements, and one of their history
+        SCOPED_TRACE(n);
+        ask(0, "RPUSH " + x_ + " job");
+        const Connection client = send_move(3);
+        ASSERT_TRUE(node_of(2).store->merge_all(true));
+        const FailingRead failing(disk, n);
+        EXPECT_EQ(read(client), bulk("job"));
+        EXPECT_TRUE(failing.has_failed());
+        EXPECT_EQ(ask(4, "LLEN " + x_), ":0\r\n");
+        ASSERT_EQ(ask(4, "LLEN " + y_), fmt::format(":{}\r\n", 600 + n));
+        settle();
+    }
+}
 
 TEST_P(CrossShard, LsnsOrderTheStepsWhicheverClockIsAhead) {
     expect_rising_lsns(1);

@@ -13,7 +13,7 @@ StepReply step_reply_of(std::string_view reply) {
             StepReply{StepStatus::in_doubt, "ERR malformed reply from a node"});
     const std::string_view error = reply.empty() ? reply : reply.substr(1, reply.find('\r') - 1);
     if (error == kStepConflict) return {StepStatus::conflict};
-    // A step that meets a damaged page has made its earlier changes.
+    // A step that meets a damaged page, and can't be taken back, has made its earlier changes.
     const bool may_have_run = error.starts_with("INDOUBT") || error.starts_with("CORRUPT");
     return {may_have_run ? StepStatus::in_doubt : StepStatus::failed, std::string(error)};
 }

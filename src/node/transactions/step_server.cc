@@ -7,6 +7,7 @@
 #include "keyspace/cluster_state/transaction_state.h"
 #include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/gates.h"
+#include "node/local/dispatch/script_retry.h"
 #include "stats/stopwatch.h"
 #include "transaction/lock_table.h"
 #include "transaction/step_codec.h"
@@ -82,7 +83,7 @@ StepReply StepServer::run(Call& call, const ShardStep& step) {
         case StepKind::lock:
             return fetch(call, step);
         case StepKind::apply:
-            return apply(call, step);
+            return apply_or_take_back(call, step);
         case StepKind::end_wait:
             waits_.end(step);
             return {};
@@ -169,6 +170,43 @@ StepReply StepServer::change_table(const Call& call, const ShardStep& step, int6
     cells.finish();
     worker_.run.news.changes.resize(noted);  // clients never hear of the table
     return reply;
+}
+
+/// The step drops the lock before its changes read their pages. If a read fails, the lock must return, or the
+/// resent step would apply nothing.
+StepReply StepServer::apply_or_take_back(Call& call, const ShardStep& step) {
+    RunningCommand& run = worker_.run;
+    const auto is_in_pages = [this](const StepKey& key) {
+        return is_paged_cell(peers_.local.cells().cell(key.name));
+    };
+    if (run.store.is_all_in_memory() || std::ranges::none_of(step.keys, is_in_pages))
+        return apply(call, step);
+    run.cells->undo.begin_for(run.known, kSizeLimits.collection_bytes, run.now_ms);
+    const struct Recording {
+        CellUndo& undo;
+        ~Recording() { undo.end(); }
+    } recording{run.cells->undo};
+    try {
+        return apply(call, step);
+    } catch (const PageIsDamaged& damage) {
+        if (!take_back(damage)) throw;
+        return {StepStatus::failed, "TRYAGAIN a page of a key can't be read"};
+    }
+}
+
+/// Returns false if the step's changes must stay. Damage to an only copy would keep the keys locked for ever.
+bool StepServer::take_back(const PageIsDamaged& damage) {
+    RunningCommand& run = worker_.run;
+    const auto is_only_copy = [&](const KeyRef& key) {
+        return run.cells->is_only_copy(peers_.plans.ring(), key);
+    };
+    if (!damage.is_io_error && std::ranges::any_of(run.known, is_only_copy)) return false;
+    run.pages.drop();
+    if (!can_take_back_script(worker_)) return false;
+    take_back_changes(worker_);
+    if (!damage.is_io_error)
+        for (const KeyRef& key : run.known) worker_.coordinator->check_pages(key.bytes);
+    return true;
 }
 
 StepReply StepServer::apply(Call& call, const ShardStep& step) {
