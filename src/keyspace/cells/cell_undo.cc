@@ -1,7 +1,5 @@
 #include "keyspace/cells/cell_undo.h"
 
-#include <algorithm>
-
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/page_overlay.h"
@@ -59,14 +57,6 @@ void CellUndo::clear() {
     earlier_.clear();
 }
 
-bool CellUndo::can_roll_back() const {
-    const auto is_damaged = [](const auto& page) { return page.second.state == PageCopy::State::damaged; };
-    return std::ranges::none_of(earlier_, [&](const auto& noted) {
-        const PageSnapshot* const snapshot = noted.second.snapshot;
-        return snapshot != nullptr && std::ranges::any_of(snapshot->earlier, is_damaged);
-    });
-}
-
 void CellUndo::restore_pages(WriteBatch& batch, SlotId slot, const PageSnapshot& snapshot,
                              const Record* present, int64_t now_ms) {
     PageOverlay overlay(cells_.store(), batch, now_ms);
@@ -77,6 +67,8 @@ void CellUndo::restore_pages(WriteBatch& batch, SlotId slot, const PageSnapshot&
     const auto erase = [&pages](PageNumber page) {
         if (pages.is_at_hand(page)) pages.erase(page);
     };
+    // A page is loaded before it is changed. So one that the snapshot has failed to read didn't exist, and a
+    // table's filter was wrong about it.
     for (const auto& [page, copy] : snapshot.earlier) {
         if (copy.state == PageCopy::State::found)
             pages.write(page, copy.bytes);

@@ -53,9 +53,7 @@ class CellUndo {
     /// Takes a delta of a noted cell, which end() adds to the backlog. Returns false for any other cell.
     bool hold_delta(std::string_view name, std::string_view delta, const DeltaBacklog::Origin& origin);
 
-    /// Returns false if a page that the command has replaced was damaged.
-    bool can_roll_back() const;
-    /// Restores the noted cells, and ends the recording. can_roll_back() must be true.
+    /// Restores the noted cells, and ends the recording.
     void roll_back(WriteBatch& batch, int64_t now_ms);
 
   private:

@@ -130,7 +130,7 @@ void EntryApplier::record_undo_if_needed() {
 bool EntryApplier::take_back() {
     pages_.drop();
     if (batch_.empty()) return true;
-    if (!cells_.undo.is_recording() || !cells_.undo.can_roll_back()) return false;
+    if (!cells_.undo.is_recording()) return false;
     cells_.undo.roll_back(batch_, now_ms_);
     return true;
 }

@@ -2,6 +2,8 @@
 
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/stored_pages.h"
+#include "tests/keyspace/walks/failed_reads.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {
@@ -31,7 +33,6 @@ class UndoneCells : public ClusterFixture {
         return cells().store().db_size(pages_of(0));
     }
     void expect_roll_back() {
-        ASSERT_TRUE(cells().undo.can_roll_back());
         cells().undo.roll_back(batch_, now_ms());
         cells().store().commit(batch_);
         EXPECT_EQ(pages_after_freeing(), pages_);
@@ -54,6 +55,31 @@ TEST_F(UndoneCells, ADeletedCollectionOfAnySizeComesBack) {
 TEST_F(UndoneCells, AKeyThatLeftNoTombstoneComesBack) {
     const KeyRef key = make_key_ref("list", cells().store().hash_seed());
     cells().forget(batch_, key, cells().store().lookup(0, key).record);
+    expect_roll_back();
+}
+
+TEST_F(UndoneCells, NewPagesAreRemovedEvenIfTheDiskFailedToConfirmTheirAbsence) {
+    Store& store = cells().store();
+    cells().undo.end();
+    for (int i = 0; i < 1500; ++i) (*client_)("RPUSH list " + std::string(4000, 'v'));
+    ASSERT_TRUE(store.merge_all(true));
+    elements_ = (*client_)("LRANGE list 0 -1");
+    pages_ = pages_after_freeing();
+    const KeyRef key = make_key_ref("list", store.hash_seed());
+    const PageOwner owner = *page_owner(ValueType::cell, store.lookup(0, key).record->value());
+    std::vector<PageNumber> absent;
+    for (PageNumber page = 0; page < owner.bound; ++page)
+        if (StoredPages(store, key.slot, owner.collection).copy(page).state == PageCopy::State::absent)
+            absent.push_back(page);
+
+    cells().undo.begin_for(std::array{key}, 8192, now_ms());
+    (*client_)("RPUSH list last");
+    const FailingRead failing(*disk, 1, true);
+    PageOverlay overlay(store, batch_, workers[0]->core().now_ms);
+    overlay.snapshots = cells().cluster().snapshots.get();
+    for (const PageNumber page : absent) overlay.open(0, key.slot, owner.collection).make(page) = "new";
+    overlay.store();
+    ASSERT_TRUE(failing.has_failed()) << "the table's filter has ruled out all absent pages";
     expect_roll_back();
 }
 

@@ -127,8 +127,7 @@ void keep_script(WorkerCore& worker) {
 bool can_take_back_script(WorkerCore& worker) {
     if (worker.run.cells == nullptr) return worker.locks.is_optimistic();
     worker.keyspaces[0]->finish();  // pending changes become cells
-    const CellUndo& undo = worker.run.cells->undo;
-    return undo.is_recording() && undo.can_roll_back();
+    return worker.run.cells->undo.is_recording();
 }
 
 bool takes_back_for_damage(WorkerCore& worker, ClientCore& client, const std::vector<std::string>& names) {
