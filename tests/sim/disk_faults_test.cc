@@ -268,6 +268,22 @@ TEST_P(DiskFaults, AReplicaKeepsItsCopyWhicheverReadOfAPageFails) {
     EXPECT_TRUE(ask(b_, "READONLY\r\n" + show).ends_with(ask(a_, show)));
 }
 
+class GivenUpCopy : public LeaderClientsFixture {};
+
+TEST_F(GivenUpCopy, TheGroupServesAgainOnceItsDeadMemberIsRemovedByForce) {
+    find_roles();
+    ASSERT_EQ(ask(a_, "SET n 7"), kOk);
+    cluster_.crash(a_);
+    (*core(b_).groups)[kGroupOfAllShards].lock()->give_up_copy();
+    cluster_.run_for(5 * kS);
+    const Connection client = connect(c_);
+    write(client, {"GET n"});
+    ASSERT_THAT(read(client, 15 * kS), StartsWith("-"));
+    ASSERT_EQ(ask(c_, "TORC.RING FORCE-REMOVE " + node_name(cluster_.machine(a_).id)), kOk);
+    cluster_.run_for(5 * kS);
+    EXPECT_EQ(ask(b_, "INCR n"), ":8\r\n");
+}
+
 TEST_P(DiskFaults, ReadinessAndClusterStateAgreeWhenMostLogsHang) {
     for (const unsigned machine : {b_, c_}) process(machine).set_sync_hangs(true);
     send(a_, kLane, "INCR {t}n");
