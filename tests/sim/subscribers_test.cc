@@ -412,5 +412,23 @@ TEST_P(CachingClientsInASwitch, AStaleReadAtLevelOneIsInvalidatedAtOnce) {
 INSTANTIATE_TEST_SUITE_P(Common, CachingClientsInASwitch, testing::Values(ClusterMode{false, true, 3}),
                          testing::PrintToStringParamName());
 
+class SubscriberWithCommands : public LeaderClientsFixture {};
+
+TEST_F(SubscriberWithCommands, MessagesWaitForAReplyButNotForABlockedCommand) {
+    find_roles();
+    const Connection subscriber = connect(b_);
+    ask(subscriber, {"HELLO 3", "SUBSCRIBE news"});
+    const std::string message = ">3\r\n" + bulk("message") + bulk("news") + bulk("hi");
+    cluster_.net.stall(a_, b_, cluster_.events.now_us() + 50 * kMs);
+    write(subscriber, {"INCR n"});
+    cluster_.run_for(10 * kMs);
+    ask(b_, "PUBLISH news hi");
+    EXPECT_EQ(read(subscriber), ":1\r\n" + message);
+
+    write(subscriber, {"BLPOP queue 0"});
+    ask(b_, "PUBLISH news hi");
+    EXPECT_EQ(read(subscriber), message);
+}
+
 }  // namespace
 }  // namespace torc

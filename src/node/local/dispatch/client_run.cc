@@ -242,16 +242,20 @@ bool ClientCore::after(Outcome outcome, const Prepared& command) {
     return false;
 }
 
-/// An invalidation must follow the replies that are still to come, since they may have the old value.
+/// An invalidation must follow the replies that are still to come, since they may have the old value. As in
+/// Redis, a message follows the reply of the script or transaction that has published it.
+static bool wants_replies_before_pushes(const ClientState& state) {
+    return state.tracking.on.load(std::memory_order_relaxed) || is_listening(state);
+}
+
 bool ClientCore::queues_pushes() const {
-    return state->tracking.on.load(std::memory_order_relaxed) && !replies->empty() &&
-           !cluster.waits_elsewhere;
+    return wants_replies_before_pushes(*state) && !replies->empty() && !cluster.waits_elsewhere;
 }
 
 /// Pushes also wait for a forwarded command that may block. But its reply may never come, so they can't
 /// be queued behind it. They stay in the inbox until the command has replied or blocked.
 bool ClientCore::defers_pushes() const {
-    return state->tracking.on.load(std::memory_order_relaxed) &&
+    return wants_replies_before_pushes(*state) &&
            (cluster.waits_elsewhere || cluster.command.transaction != nullptr) &&
            (!state->block_status.is_blocked() || state->block_status.is_retrying());
 }
