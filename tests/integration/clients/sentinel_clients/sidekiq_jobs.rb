@@ -25,7 +25,7 @@ Sidekiq.configure_server do |config|
       (0..).each do |number|
         sleep 0.05
         AddNumber.perform_async(number)
-      rescue Redis::BaseError => error
+      rescue Redis::BaseError, Errno::ECONNRESET => error # redis-rb 4.8 doesn't wrap a reset during connect
         warn error.inspect
       end
     end
