@@ -396,9 +396,11 @@ void ControlPlane::refute(uint64_t incarnation) {
     state_.membership.on_message(kSomebody, encode_message(message) + encode_update(accusation), state_.now());
 }
 
-/// Others decide in the place of whom this node takes for away. One that it only knows of from its last run
-/// it has never missed.
+/// The incarnation in which this node fences the member, or 0. A member from the last run's file counts as down
+/// until its facts arrive, which may be after its first message. That is no reason to fence it.
 uint64_t ControlPlane::doubted_in(const Member& member) {
+    const bool has_been_up = member.liveness != Liveness::down || refuted_from_.contains(member.facts.id);
+    if (!has_been_up) return 0;
     const bool is_away = member.liveness == Liveness::suspect || member.liveness == Liveness::down;
     uint64_t& doubted = refuted_from_[member.facts.id];
     if (is_away && member.last_heard_ms != 0) doubted = member.facts.incarnation;

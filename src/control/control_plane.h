@@ -147,7 +147,7 @@ class ControlPlane final : public BusControl, public BusUser {
     /// What others have to prove anew since the ring changed, of those that haven't spoken by that ring yet.
     /// Were they sent commands meanwhile, two nodes would decide.
     std::map<NodeId, ShardSet> doubted_;
-    std::map<NodeId, uint64_t> refuted_from_;  // the incarnation in which each was last held for down here
+    std::map<NodeId, uint64_t> refuted_from_;  // members seen up in this run: the last fenced incarnation, or 0
     uint64_t seen_incarnation_ = 0;
     bool begun_ = false;
     bool changed_ = true;  // something the topology shows

@@ -97,5 +97,27 @@ TEST_P(BoundedHandovers, ANodeWhosePeersAreFrozenStops) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, BoundedHandovers, testing::Values(1));
 
+/// Each new link announces the second port. A restarted node therefore publishes topologies while it has
+/// heard from a peer, but still lacks that peer's facts.
+class RestartWithTwoPorts : public SimClusterFixture {
+  protected:
+    RestartWithTwoPorts() : SimClusterFixture({.directives = {"--cluster-client-port", "7379"}}) { form(3); }
+};
+
+/// A fence would fail the peer's writes in flight, and make it catch up on all its shards.
+TEST_F(RestartWithTwoPorts, FencesNoHealthyPeer) {
+    const auto fences = [this] { return core(1).doubts_heard() + core(2).doubts_heard(); };
+    const uint64_t before = fences();
+    for (int round = 0; round < 8; ++round) {
+        for (const unsigned peer : {1, 2})
+            cluster_.net.set_clog(0, peer, (20 + cluster_.rng.below(20)) * kMs);
+        cluster_.stop(0);
+        cluster_.run_for(3 * kS);
+        ASSERT_TRUE(cluster_.start(0));
+        cluster_.run_for(3 * kS);
+        ASSERT_EQ(fences(), before) << round;
+    }
+}
+
 }  // namespace
 }  // namespace torc
