@@ -166,6 +166,7 @@ void Archive::collect() {
 }
 
 Result<void> Archive::seal(int64_t now_ms, bool with_base, bool may_renew_base) {
+    const Lsn followed = log_.followed_lsn();  // changes after the seal get a later millisecond
     if (auto sealed = seal_log(segments_, log_); !sealed) return sealed;
     end_if_marked();
     collect();
@@ -177,8 +178,8 @@ Result<void> Archive::seal(int64_t now_ms, bool with_base, bool may_renew_base) 
     // A name stands for one file within a chain.
     if (live_chain() != nullptr && lacks_restored_file(*live_chain(), *manifest))
         end_chain("a lost file was put back");
-    // After the clock was set back, LSNs are ahead of it.
-    int64_t time_ms = std::max(now_ms, ms_of_lsn(manifest->sealed_lsn));
+    // After the clock was set back, LSNs are ahead of it. Only they then bring the nodes' chains to one end.
+    int64_t time_ms = std::max(now_ms, ms_of_lsn(std::max(manifest->sealed_lsn, followed)));
     if (!history_.chains.empty()) time_ms = std::max(time_ms, history_.chains.back().until_ms);
     if (with_base || live_chain() == nullptr) {
         if (auto added = add_base(time_ms, *manifest, may_renew_base); !added) {

@@ -362,7 +362,8 @@ Result<Lsn> Log::roll() {
         last = last_lsn_.load(std::memory_order_relaxed);
         core_->roll(last, 0);
         if (followed_lsn() != 0)
-            core_->rolled_lsn = core_->dated(last, core_->clock.wall_ms()) | kLastOfMillisecond;
+            core_->rolled_lsn =
+                core_->dated(std::max(last, followed_lsn()), core_->clock.wall_ms()) | kLastOfMillisecond;
     }
     while (!flush()) {
         if (state() != State::ok) return fail(ErrorKind::io, state_message());

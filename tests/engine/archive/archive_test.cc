@@ -59,6 +59,16 @@ TEST_F(ArchiveTest, KeepsEveryStateThatCompactionHasDropped) {
     }
 }
 
+/// After the cluster time was set back, no clock brings the nodes' chains to a common end.
+TEST_F(ArchiveTest, ASealReachesTheTimeThatTheLogFollows) {
+    const int64_t ahead_ms = clock.wall_ms() + 3'600'000;
+    node.store.log().follow(static_cast<Lsn>(ahead_ms) << 16);
+    ASSERT_TRUE(node.seal());
+    EXPECT_EQ(node.chain().until_ms, ahead_ms);
+    node.store.put("after", "the seal");
+    EXPECT_GT(ms_of_lsn(node.store.log().last_lsn()), ahead_ms);
+}
+
 TEST_F(ArchiveTest, AChainContinuesAcrossCrashes) {
     const uint64_t id = node.chain().id;
     node.write("sealed but not archived");
