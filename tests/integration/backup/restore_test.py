@@ -474,7 +474,8 @@ class Clusters(RestoreCase):
 
         def set_time(offset_s):
             faults.set(clock_offset_s=offset_s)
-            wait_for("the skew shows", lambda: abs(int(nodes[0].field("clock_skew_ms"))) > 3_000_000)
+            sign = 1 if offset_s else -1  # INFO may still show the skew of the previous step
+            wait_for("the skew shows", lambda: sign * int(nodes[0].field("clock_skew_ms")) > 3_000_000)
             nodes[0].call("TORC.RING", "SYNC-CLOCK")
             wait_for("all nodes follow",
                      lambda: all(abs(int(node.call("TIME")[0]) - time.time() - offset_s) < 5 for node in nodes))

@@ -12,7 +12,7 @@ import sys
 import time
 import unittest
 
-from harness.client import as_map
+from harness.client import Gone, as_map
 from harness.node import Workplace
 from harness.sentinel import ask
 from harness.wait import wait_for
@@ -69,7 +69,8 @@ class FromSentinel(unittest.TestCase):
                 wait_for("Sentinel finds Torc", migration.sentinel_knows_torc)
                 migration.play(migration.cut_over)
                 self.assertEqual(migration.call(migration.torc_host, "SET", "after", "2"), b"OK")
-            wait_for("Sentinel demotes Torc", lambda: careless.state() == (True, [b"1", None]), seconds=90)
+            wait_for("Sentinel demotes Torc", lambda: careless.state() == (True, [b"1", None]), seconds=90,
+                     ignoring=Gone)  # Sentinel also sends CLIENT KILL
             time.sleep(SENTINEL_INFO_PERIOD_SECONDS)
             for migration in by_the_guide:
                 self.assertEqual(migration.state(), (False, [b"1", b"2"]))
