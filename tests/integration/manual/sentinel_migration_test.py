@@ -12,7 +12,7 @@ import sys
 import time
 import unittest
 
-from harness.client import Gone, as_map
+from harness.client import Gone, Silent, as_map
 from harness.node import Workplace
 from harness.sentinel import ask
 from harness.wait import wait_for
@@ -56,6 +56,14 @@ class Migration:
         _, source = self.call(self.torc_host, "CONFIG", "GET", "replicaof")
         return source != b"", self.call(self.torc_host, "MGET", "before", "after")
 
+    def is_demoted(self):
+        try:
+            return self.state() == (True, [b"1", None])
+        except Silent:
+            raise
+        except Gone:  # Sentinel also sends CLIENT KILL
+            return False
+
 
 class FromSentinel(unittest.TestCase):
     def test_the_guide_keeps_all_writes(self):
@@ -69,8 +77,7 @@ class FromSentinel(unittest.TestCase):
                 wait_for("Sentinel finds Torc", migration.sentinel_knows_torc)
                 migration.play(migration.cut_over)
                 self.assertEqual(migration.call(migration.torc_host, "SET", "after", "2"), b"OK")
-            wait_for("Sentinel demotes Torc", lambda: careless.state() == (True, [b"1", None]), seconds=90,
-                     ignoring=Gone)  # Sentinel also sends CLIENT KILL
+            wait_for("Sentinel demotes Torc", careless.is_demoted, seconds=90)
             time.sleep(SENTINEL_INFO_PERIOD_SECONDS)
             for migration in by_the_guide:
                 self.assertEqual(migration.state(), (False, [b"1", b"2"]))
