@@ -178,7 +178,7 @@ Result<void> Archive::seal(int64_t now_ms, bool with_base, bool may_renew_base) 
     // A name stands for one file within a chain.
     if (live_chain() != nullptr && lacks_restored_file(*live_chain(), *manifest))
         end_chain("a lost file was put back");
-    // After the clock was set back, LSNs are ahead of it. Only they then bring the nodes' chains to one end.
+    // After the clock was set back, LSNs are ahead of it. The followed LSN gives all chains the same end.
     int64_t time_ms = std::max(now_ms, ms_of_lsn(std::max(manifest->sealed_lsn, followed)));
     if (!history_.chains.empty()) time_ms = std::max(time_ms, history_.chains.back().until_ms);
     if (with_base || live_chain() == nullptr) {
