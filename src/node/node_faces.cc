@@ -9,6 +9,7 @@
 
 #include "base/memory/allocator.h"
 #include "base/memory/machine_limits.h"
+#include "keyspace/cells/average_ttl.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
@@ -357,6 +358,9 @@ std::vector<DatabaseFacts> NodeFaces::databases() const {
                 facts.expires +=
                     static_cast<uint64_t>(std::max<int64_t>(sizes.with_expiry(stored), 0));
             }
+            if (facts.expires != 0)
+                facts.average_ttl_ms =
+                    average_ttl_ms(*node_.store, *node_.cluster, stored, node_.environment.clock.wall_ms());
             if (facts.keys != 0) all.push_back(facts);
         }
         return all;

@@ -495,7 +495,7 @@ void keyspace(const InfoSource& from, InfoText& out) {
         }
         if (database.keys == 0) continue;
         out.field(fmt::format("db{}", database.db), "keys={},expires={},avg_ttl={}", database.keys,
-                  database.expires, database.average_ttl_ms);
+                  database.expires, database.expires == 0 ? 0 : database.average_ttl_ms);
     }
 }
 

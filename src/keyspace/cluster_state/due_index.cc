@@ -69,4 +69,10 @@ void DueIndex::take(ShardId shard, int64_t now_ms, size_t limit, int64_t again_m
     next_ms_.store(next, std::memory_order_relaxed);
 }
 
+void DueIndex::sample(ShardId shard, size_t limit,
+                      const std::function<void(const Ref&, int64_t)>& visit) const {
+    for (auto entry = entries_.begin(); entry != entries_.end() && limit != 0; ++entry, --limit)
+        visit(ref_of(shard, *entry), entry->at_ms());
+}
+
 }  // namespace torc

@@ -50,6 +50,8 @@ class DueIndex {
     /// Appends up to `limit` references that are due at `now_ms`, and reschedules them for `again_ms` in case
     /// their keys don't change.
     void take(ShardId shard, int64_t now_ms, size_t limit, int64_t again_ms, std::vector<Ref>& into);
+    /// Visits up to `limit` references with their due times. The choice depends on their hashes only.
+    void sample(ShardId shard, size_t limit, const std::function<void(const Ref&, int64_t)>& visit) const;
 
     size_t size() const { return entries_.size(); }
     size_t bytes() const { return entries_.bucket_count() * (sizeof(Entry) + 1); }

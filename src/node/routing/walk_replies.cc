@@ -75,6 +75,7 @@ std::string combine_key_counts(std::span<const std::string_view> replies) {
         return std::string(own);
     struct Counts {
         uint64_t keys = 0, expires = 0;
+        double ttl_sum_ms = 0, estimated_keys = 0;  // of the nodes that have an estimate
     };
     std::map<uint64_t, Counts> by_db;
     for (const std::string_view reply : replies.subspan(1))
@@ -82,13 +83,19 @@ std::string combine_key_counts(std::span<const std::string_view> replies) {
             const std::string_view line = reply.substr(at);
             Counts& counts = by_db[number_after_label(line, "db")];
             counts.keys += number_after_label(line, "keys=");
-            counts.expires += number_after_label(line, "expires=");
+            const uint64_t expires = number_after_label(line, "expires=");
+            counts.expires += expires;
+            if (const uint64_t ttl_ms = number_after_label(line, "avg_ttl="); ttl_ms != 0) {
+                counts.ttl_sum_ms += static_cast<double>(ttl_ms) * static_cast<double>(expires);
+                counts.estimated_keys += static_cast<double>(expires);
+            }
         }
     // The reply is a bulk or a verbatim string, and the keyspace is its last section.
     const size_t begin = own.find('\n') + 1, end = own.rfind(kKeyspaceHeading) + kKeyspaceHeading.size();
     std::string text(own.substr(begin, end - begin));
     for (const auto& [db, counts] : by_db)
-        text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", db, counts.keys, counts.expires);
+        text += fmt::format("db{}:keys={},expires={},avg_ttl={:.0f}\r\n", db, counts.keys, counts.expires,
+                            counts.ttl_sum_ms / std::max(counts.estimated_keys, 1.0));
     return fmt::format("{}{}\r\n{}\r\n", own.front(), text.size(), text);
 }
 

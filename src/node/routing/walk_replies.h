@@ -17,6 +17,7 @@ std::string combine_scans(std::span<const std::string_view> replies, uint64_t fi
                           const Colocation& colocation);
 
 /// The first reply is this node's INFO. Its keyspace section is replaced by the sum of those in the others.
+/// Their `avg_ttl` is weighted by `expires`.
 std::string combine_key_counts(std::span<const std::string_view> replies);
 
 }  // namespace torc

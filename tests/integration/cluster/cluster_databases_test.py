@@ -9,6 +9,7 @@ import random
 import shutil
 import subprocess
 import sys
+import time
 import unittest
 
 from harness.cases import EndingTestCase
@@ -153,8 +154,14 @@ class Commands(DatabaseTest):
         self.client_of(nodes[1], 1).call("FLUSHDB")
         nodes[2].call("FLUSHDB")
         self.assertEqual(contents(nodes[0]), {key: held for key, held in before.items() if key[0] == 15})
-        wait_for("INFO keyspace", lambda: nodes[0].info("keyspace") == {"db7": "keys=1,expires=0,avg_ttl=0",
-                                                                        "db15": "keys=28,expires=1,avg_ttl=0"})
+
+        def shows_the_rest():
+            lines = nodes[0].info("keyspace")
+            counts, _, average_ms = lines.pop("db15", "").partition(",avg_ttl=")
+            return (lines == {"db7": "keys=1,expires=0,avg_ttl=0"} and counts == "keys=28,expires=1"
+                    and abs(time.time() + int(average_ms) / 1000 - 4_000_000_000) < 60)
+
+        wait_for("INFO keyspace", shows_the_rest)
         nodes[2].call("FLUSHALL")
         self.assertEqual(contents(nodes[0]), {})
 

@@ -43,11 +43,12 @@ TEST(WalkReplies, KeyCountsAreAddedUpUnlessANodeFails) {
         const std::string text = "txt:# Keyspace\r\n" + lines;
         return fmt::format("={}\r\n{}\r\n", text.size(), text);
     };
-    const std::string own = info("db0:keys=3,expires=1,avg_ttl=0\r\n"), none = info("");
-    const std::string other = info("db0:keys=9,expires=2,avg_ttl=0\r\ndb12:keys=1,expires=0,avg_ttl=0\r\n");
-    std::vector<std::string_view> replies = {own, own, other, none};
+    const std::string own = info("db0:keys=3,expires=1,avg_ttl=10\r\n"), none = info("");
+    const std::string other = info("db0:keys=9,expires=2,avg_ttl=40\r\ndb12:keys=1,expires=0,avg_ttl=0\r\n");
+    const std::string without_estimate = info("db0:keys=5,expires=5,avg_ttl=0\r\n");
+    std::vector<std::string_view> replies = {own, own, other, without_estimate, none};
     EXPECT_EQ(combine_key_counts(replies),
-              info("db0:keys=12,expires=3,avg_ttl=0\r\ndb12:keys=1,expires=0,avg_ttl=0\r\n"));
+              info("db0:keys=17,expires=8,avg_ttl=30\r\ndb12:keys=1,expires=0,avg_ttl=0\r\n"));
     replies.back() = "-NOREPLICAS\r\n";
     EXPECT_EQ(combine_key_counts(replies), own);
 }
