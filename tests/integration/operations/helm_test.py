@@ -179,6 +179,8 @@ class Chart(unittest.TestCase):
                                 ("image.repository=localhost:5000/torc:1", "end in a tag"),
                                 ("replicas=257", "/replicas"), ("ioThreads=65", "/ioThreads"),
                                 ("resources.limits.memory=109Mi", "110Mi"), ("resources.limits.memory=4GB", "a unit"),
+                                ("resources.limits.memory=512", "110Mi"), ("resources.limits.memory=0.1Gi", "110Mi"),
+                                ("resources.limits.memory=lots", "a unit"), ("backup.schedule=daily", "five fields"),
                                 ("tls.requireClientCertificates=true", "needs tls.secret"),
                                 ("backup.keep=week", "/backup/keep"), ("cluster.replicationFactor=5", "at least"),
                                 ("sentinel.enabled=true,replicas=4", "one primary")):

@@ -15,12 +15,19 @@
 {{- if regexMatch ":[^/]*$" .Values.image.repository }}
 {{- fail "image.repository must not end in a tag: give that as image.tag" }}
 {{- end }}
-{{- /* Kubernetes refuses these units, or reads them as thousandths. */}}
-{{- if regexMatch "[Bbgm]$" (toString .Values.resources.limits.memory) }}
-{{- fail "resources.limits.memory needs a unit such as Mi or Gi" }}
+{{- /* The unit m is left out, because Kubernetes reads it as thousandths. */}}
+{{- $bytesPerUnit := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
+{{- $limit := toString .Values.resources.limits.memory }}
+{{- $number := regexFind "^[0-9]*[.]?[0-9]+([eE][+]?[0-9]{1,2})?" $limit }}
+{{- $unitBytes := get $bytesPerUnit (trimPrefix $number $limit) }}
+{{- if not (and $number $unitBytes) }}
+{{- fail "resources.limits.memory needs a number and a unit such as Mi or Gi" }}
 {{- end }}
-{{- if regexMatch "^([0-9]{1,2}|10[0-9])Mi?$" (toString .Values.resources.limits.memory) }}
+{{- if lt (mulf $number $unitBytes) (mulf 110 $bytesPerUnit.Mi) }}
 {{- fail "resources.limits.memory must be at least 110Mi" }}
+{{- end }}
+{{- if not (regexMatch `^(@.+|\S+(\s+\S+){4})$` (trim (toString .Values.backup.schedule))) }}
+{{- fail "backup.schedule needs the five fields of a cron line, or a name such as @daily" }}
 {{- end }}
 {{- if and .Values.tls.requireClientCertificates (not .Values.tls.secret) }}
 {{- fail "tls.requireClientCertificates needs tls.secret" }}
