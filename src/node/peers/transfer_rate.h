@@ -13,6 +13,7 @@ class TransferRate {
   public:
     /// `now_ms` is monotonic.
     void refill(int64_t bytes_per_second, int64_t now_ms) {
+        bytes_per_second = std::min(bytes_per_second, INT64_MAX / 1000);  // the product must not overflow
         const int64_t earned = bytes_per_second * std::min<int64_t>(now_ms - refilled_ms_, 1000) / 1000;
         balance_bytes_ = std::min(bytes_per_second / 4, balance_bytes_ + earned);
         refilled_ms_ = now_ms;
