@@ -2,6 +2,7 @@
 // unknown if there may be any after the group's position.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -9,6 +10,11 @@
 #include "types/stream/stream_value.h"
 
 namespace torc {
+
+/// A RESTORE payload can hold any number here, and any in a group's `entries_read`.
+inline int64_t signed_entries_added(const StreamValue& stream) {
+    return static_cast<int64_t>(std::min<uint64_t>(stream.entries_added(), INT64_MAX));
+}
 
 /// True if an entry after this id may have been deleted.
 inline bool may_have_holes_after(const StreamValue& stream, StreamId id) {
@@ -18,7 +24,7 @@ inline bool may_have_holes_after(const StreamValue& stream, StreamId id) {
 
 /// Returns the number of entries added up to and including this id, if it is known.
 inline std::optional<int64_t> entries_up_to(const StreamValue& stream, StreamId id) {
-    const auto added = static_cast<int64_t>(stream.entries_added());
+    const int64_t added = signed_entries_added(stream);
     const auto size = static_cast<int64_t>(stream.size());
     if (added == 0) return 0;
     if ((size == 0 && id < stream.last_id()) || id == stream.last_id()) return added;
@@ -40,7 +46,7 @@ inline bool has_missed_entries(const StreamGroup& group, const StreamValue& stre
 inline void advance(StreamGroup& group, const StreamValue& stream, StreamId id) {
     if (group.entries_read != StreamGroup::kUnknown && !may_have_holes_after(stream, group.last_id) &&
         !has_missed_entries(group, stream))
-        ++group.entries_read;
+        group.entries_read += group.entries_read < INT64_MAX ? 1 : 0;
     else if (stream.entries_added() != 0)
         group.entries_read = entries_up_to(stream, id).value_or(StreamGroup::kUnknown);
     group.last_id = id;
@@ -48,12 +54,12 @@ inline void advance(StreamGroup& group, const StreamValue& stream, StreamId id) 
 
 /// Returns the number of entries that the group hasn't read, if it is known.
 inline std::optional<int64_t> lag(const StreamGroup& group, const StreamValue& stream) {
-    const auto added = static_cast<int64_t>(stream.entries_added());
+    const int64_t added = signed_entries_added(stream);
     if (stream.size() == 0) return 0;
     if (const StreamId first = stream.first().id();
         group.last_id < first && stream.highest_deleted_id() < first)
         return static_cast<int64_t>(stream.size());
-    if (group.entries_read != StreamGroup::kUnknown && !may_have_holes_after(stream, group.last_id))
+    if (group.entries_read >= 0 && !may_have_holes_after(stream, group.last_id))
         return added - group.entries_read;
     const auto read = entries_up_to(stream, group.last_id);
     return read ? std::optional(added - *read) : std::nullopt;

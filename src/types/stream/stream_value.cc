@@ -162,7 +162,7 @@ size_t StreamValue::set_of_names(std::span<const std::string_view> words) {
 void StreamValue::append(StreamId id, std::span<const std::string_view> words) {
     insert(size(), id, words);
     last_id_ = id;
-    ++entries_added_;
+    if (entries_added_ < INT64_MAX) ++entries_added_;  // XSETID, which replicas get, takes no more
 }
 
 void StreamValue::insert(size_t index, StreamId id, std::span<const std::string_view> words) {
