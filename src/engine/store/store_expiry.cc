@@ -265,7 +265,7 @@ int64_t StoreExpiry::average_ttl_ms(DbId db, int64_t now_ms) {
             const int64_t at_ms =
                 key.record != nullptr ? key_ttl_at_ms(*key.record) : (is_known ? ref->at_ms() : kNoExpiry);
             if (at_ms <= now_ms) continue;
-            sum += at_ms - now_ms;
+            sum += std::min(at_ms - now_ms, ExpiryWheel::kMaxTime);  // the sum must not overflow
             ++keys;
         }
         index_.shards[s].lock.unlock();

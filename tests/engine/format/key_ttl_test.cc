@@ -62,6 +62,13 @@ TEST_F(KeyTtlTest, TheAverageIsThatOfTheKeysOwnTtls) {
     EXPECT_EQ(store_->average_ttl_ms(0, clock_.now_ms), 500'000);
 }
 
+TEST_F(KeyTtlTest, TheAverageOfHugeTtlsDoesNotOverflow) {
+    constexpr int64_t kCenturyMs = 100LL * 365 * 86'400'000;
+    open();
+    set_hash("far", int64_t{1} << 62);
+    EXPECT_GT(store_->average_ttl_ms(0, clock_.now_ms), kCenturyMs);
+}
+
 TEST_F(KeyTtlTest, ColdHashesAreCountedAndExpire) {
     open(true);
     fill(30, 7);
