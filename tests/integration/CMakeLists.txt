@@ -64,6 +64,7 @@ torc_test(FULL NAME process.tables_soak LABELS process TIMEOUT 900 COMMAND ${pyt
 
 # ---- types: data types, on one server and on clusters
 torc_test(NAME process.field_ttl LABELS process TIMEOUT 180 COMMAND ${python} ${here}/types/field_ttl_test.py ${server})
+torc_test(NAME process.extreme_numbers LABELS process TIMEOUT 240 ALSO asan COMMAND ${python} ${here}/types/extreme_numbers_test.py ${server})
 set(json_test ${python} ${here}/types/json_test.py ${server})
 torc_test(NAME process.json LABELS process TIMEOUT 120 ALSO asan COMMAND ${json_test} OneServer)
 torc_test(NAME process.json_bounds LABELS process TIMEOUT 120 COMMAND ${json_test} Bounds)
