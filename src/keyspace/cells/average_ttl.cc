@@ -7,6 +7,7 @@
 #include "cluster/wire/cell_name.h"
 #include "engine/index/shard_sampler.h"
 #include "keyspace/cells/cell_store.h"
+#include "keyspace/keyspace.h"
 
 namespace torc {
 namespace {
@@ -16,7 +17,7 @@ int64_t sampled_expiry_ms(Store& store, const ClusterCore& cluster, DbId db, con
                           int64_t due_ms) {
     const Record* resident = nullptr;
     const auto note_resident = [&](const Record* record, LogAddress) {
-        if (record != nullptr) resident = record;
+        if (record != nullptr && ref.is_of(make_key_ref(record->key(), store.hash_seed()))) resident = record;
     };
     store.match_hash(0, ref.slot, ref.hash, note_resident, Among::outside_table);
     if (resident != nullptr) {
@@ -44,7 +45,7 @@ int64_t average_ttl_ms(Store& store, const ClusterCore& cluster, DbId db, int64_
     int64_t sum_ms = 0, keys = 0;
     const auto add = [&](const DueIndex::Ref& ref, int64_t due_ms) {
         const int64_t at_ms = sampled_expiry_ms(store, cluster, db, ref, due_ms);
-        if (at_ms == kNoExpiry || at_ms <= now_ms) return;
+        if (at_ms <= now_ms) return;
         sum_ms += std::min(at_ms - now_ms, DueIndex::kLatestMs);  // the sum must not overflow
         ++keys;
     };
