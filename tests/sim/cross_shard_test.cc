@@ -45,12 +45,12 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
 
     /// Moves an element as far as this: 1 one key locked, 2 both locked, 3 committed, 4 y changed, 5 x
     /// changed.
-    Connection begin_move(uint64_t steps) {
+    Connection begin_move(uint64_t steps, unsigned executor = 0) {
         ask(connect(0), {"DEL " + x_, "DEL " + y_, "RPUSH " + x_ + " job"});
-        return send_move(steps);
+        return send_move(steps, executor);
     }
-    Connection send_move(uint64_t steps) {
-        const Connection client = connect(0);
+    Connection send_move(uint64_t steps, unsigned executor = 0) {
+        const Connection client = connect(executor);
         write(client, {move_});
         for (int i = 0; i < 100'000 && steps != 0; ++i) {
             const uint64_t before = table_changes();
@@ -177,6 +177,20 @@ TEST_P(CrossShard, AMoveIsWholeWhereverItsExecutorDies) {
 TEST_P(CrossShard, AMoveIsWholeWhereverACoordinatorDies) {
     crash_at_each_step(1);
     crash_at_each_step(2);
+}
+
+TEST_P(CrossShard, ARestartedCoordinatorRecoversAnOldLockAtOnce) {
+    for (const int64_t down_ms : {300, 400, 500, 600, 700}) {
+        SCOPED_TRACE(down_ms);
+        begin_move(4, 1);
+        cluster_.crash(1);
+        cluster_.run_for(down_ms * kMs);
+        ASSERT_TRUE(cluster_.start(1));
+        const int64_t began_us = cluster_.events.now_us();
+        EXPECT_EQ(lengths(), "01");
+        EXPECT_LT(cluster_.events.now_us() - began_us, 330 * kMs);  // lengths() alone takes 210 ms
+        settle();
+    }
 }
 
 TEST_P(CrossShard, AFrozenExecutorNeitherKeepsItsLocksNorRunsTwice) {

@@ -54,26 +54,28 @@ void LockSweeper::sweep(ShardId shard) {
         const StoredLocks stored(*worker_.run.cells, shard, is_linearizable);
         const bool is_sound = stored.read([&](const LockTable& table) {
             for (const AttemptLock& lock : table.locks()) {
-                Suspect& one = suspect(found_[shard].emplace_back(lock.attempt), is_linearizable);
+                Suspect& one = suspect(found_[shard].emplace_back(lock.attempt), is_linearizable,
+                                       peers_.local.wall_ms() - lock.locked_ms);
                 one.attempt.primary = lock.primary;
                 one.attempt.moves_keys = lock.moves_keys;
                 one.locked.push_back(shard);
             }
             for (const AttemptId& id : table.leftovers())
-                suspect(found_[shard].emplace_back(id), is_linearizable).leftovers.push_back(shard);
+                suspect(found_[shard].emplace_back(id), is_linearizable, 0).leftovers.push_back(shard);
         });
         if (!is_sound) peers_.runner.check_pages(stored.name());
     }
 }
 
-LockSweeper::Suspect& LockSweeper::suspect(const AttemptId& id, bool is_linearizable) {
+LockSweeper::Suspect& LockSweeper::suspect(const AttemptId& id, bool is_linearizable, int64_t age_ms) {
     const int64_t now_ms = peers_.clock.now_ms();
-    // After a failover, clients have already waited for the failure detector.
+    // After a failover or a restart, clients have already waited before this node first sees the lock.
     const Peer* const executor = peers_.plans.topology().peer(id.node);
     const bool has_failed = executor != nullptr && executor->liveness != Liveness::alive;
+    const bool is_due = has_failed || age_ms >= kLockCheckIntervalMs;
     const Suspect fresh{.attempt = {id, is_linearizable},
                         .running_at_ms = now_ms,
-                        .next_check_ms = now_ms + (has_failed ? 0 : kLockCheckIntervalMs)};
+                        .next_check_ms = now_ms + (is_due ? 0 : kLockCheckIntervalMs)};
     return suspects_.try_emplace(id, fresh).first->second;
 }
 

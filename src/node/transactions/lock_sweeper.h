@@ -35,7 +35,7 @@ class LockSweeper {
     };
 
     void sweep(ShardId shard);
-    Suspect& suspect(const AttemptId& id, bool is_linearizable);
+    Suspect& suspect(const AttemptId& id, bool is_linearizable, int64_t age_ms);
     void on_ping(const AttemptId& id, StepSender::Ping answer);
     void end_check(const AttemptId& id);
     void lapse(Suspect& suspect);
