@@ -122,6 +122,10 @@ std::optional<Routed> CrossShardRouter::route_watch(const RouteInput& in) {
         read_watched_versions(parts_, in);
         return Routed::wait;
     }
+    // The co-location rules may have changed while the versions were read.
+    const Keys keys = keys_of(in);
+    state.watch.keys->has_one_slot &=
+        keys.has_one_slot && !keys.has_moving && keys.slot == state.watch.keys->slot;
     if (state.watch.keys->has_one_slot) return std::nullopt;
     for (const std::string_view key : in.args.subspan(1))
         in.client.state->watched_bytes += key.size() + sizeof(WatchedKeys);
