@@ -195,6 +195,24 @@ TEST_P(KeyMoves, BlockedClientsAndWatchesFollowTheirKeys) {
     }
 }
 
+TEST_P(KeyMoves, AWatchSucceedsIfItsKeysAreSeparatedWhileItRuns) {
+    begin_change();
+    settle();
+    const Connection client = connect(0);
+    const Connection admin = connect(3);
+    ask(2, "CLIENT PAUSE 1500");  // delays the read of the keys' versions
+    write(client, {"WATCH key:a key:b"});
+    cluster_.run_for(10 * kMs);
+    write(admin, {"TORC.RING COLOCATE REMOVE key*"});
+    ASSERT_TRUE(run_until(kS, [&] { return ring(0).colocation.moves_keys(); }));
+    ASSERT_EQ(*client.received, "");
+    EXPECT_EQ(read(client), "+OK\r\n");
+    settle();
+    ask(3, "SET key:b 1");
+    ask(client, {"MULTI"});
+    EXPECT_EQ(ask(client, {"EXEC"}), "*-1\r\n");
+}
+
 TEST_P(KeyMoves, BlockedClientsAreCalledInOrderUnderEitherName) {
     ask(0, "XADD " + x_ + " 1-1 f v");
     begin_change();
