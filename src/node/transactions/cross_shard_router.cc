@@ -112,24 +112,24 @@ std::optional<Routed> CrossShardRouter::route_without_transactions(const RouteIn
 std::optional<Routed> CrossShardRouter::route_watch(const RouteInput& in) {
     ClusterClient& state = in.client.cluster;
     if (!in.is_from_client() || in.client.state->in_multi) return std::nullopt;
-    if (!state.command.has_watched_versions) {
-        if (!in.client.replies->empty()) return in.wait_for_replies();
-        if (state.watch.keys == nullptr) {
-            state.watch.keys = std::make_shared<WatchedKeys>();
-            state.watch.keys->is_lost = watches_in_session(in.client);
-        }
-        state.command.has_watched_versions = true;
+    if (!state.command.has_watched_versions && !in.client.replies->empty()) return in.wait_for_replies();
+    if (state.watch.keys == nullptr) {
+        state.watch.keys = std::make_shared<WatchedKeys>();
+        state.watch.keys->is_lost = watches_in_session(in.client);
+    }
+    // This runs again after the versions are read, because the co-location rules may change meanwhile.
+    WatchedKeys& watched = *state.watch.keys;
+    const Keys keys = keys_of(in);
+    if (!watched.slot) watched.slot = keys.slot;
+    watched.has_one_slot &= keys.has_one_slot && !keys.has_moving && keys.slot == watched.slot;
+    if (!std::exchange(state.command.has_watched_versions, true)) {
         read_watched_versions(parts_, in);
         return Routed::wait;
     }
-    // The co-location rules may have changed while the versions were read.
-    const Keys keys = keys_of(in);
-    state.watch.keys->has_one_slot &=
-        keys.has_one_slot && !keys.has_moving && keys.slot == state.watch.keys->slot;
-    if (state.watch.keys->has_one_slot) return std::nullopt;
+    if (watched.has_one_slot) return std::nullopt;
     for (const std::string_view key : in.args.subspan(1))
         in.client.state->watched_bytes += key.size() + sizeof(WatchedKeys);
-    in.client.state->watched_keys = static_cast<unsigned>(state.watch.keys->versions.size());
+    in.client.state->watched_keys = static_cast<unsigned>(watched.versions.size());
     in.client.reply.ok();
     return Routed::answered;
 }

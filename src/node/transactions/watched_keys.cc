@@ -45,13 +45,7 @@ void read_watched_versions(ExecutorParts& parts, const RouteInput& in) {
     const std::shared_ptr<WatchedKeys> watched = in.client.cluster.watch.keys;
     const DbId db = selected_db(*in.client.state);
     const Args keys = in.args.subspan(1);
-    const Colocation& colocation = parts.peers.plans.ring().state().colocation;
-    watched->is_lost |= !watched->covers_slots_of(colocation);
-    for (const std::string_view key : keys) {
-        const SlotId slot = colocation.rules.slot_of(key);
-        if (!watched->slot) watched->slot = slot;
-        watched->has_one_slot &= watched->slot == slot && !colocation.is_moving(key);
-    }
+    watched->is_lost |= !watched->covers_slots_of(parts.peers.plans.ring().state().colocation);
     const auto start = [port = parts.sender.port(parts.peers.levels.level(in.client, false)), watched, db](
                            const ShardStep& step, std::function<void(bool)> finished) {
         port->send(step, [watched, db, step, finished = std::move(finished)](const StepReply& reply) {
