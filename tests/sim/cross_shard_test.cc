@@ -52,7 +52,7 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
     Connection send_move(uint64_t steps, unsigned executor = 0) {
         const Connection client = connect(executor);
         write(client, {move_});
-        for (int i = 0; i < 100'000 && steps != 0; ++i) {
+        for (int i = 0; i < 200'000 && steps != 0; ++i) {
             const uint64_t before = table_changes();
             cluster_.run_for(5);
             steps -= std::min(steps, table_changes() - before);
@@ -204,6 +204,42 @@ TEST_P(CrossShard, AFrozenExecutorNeitherKeepsItsLocksNorRunsTwice) {
         settle();
         EXPECT_EQ(lengths(), "01");
     }
+}
+
+TEST_P(CrossShard, ALockIsRecoveredWhileAHandoverWaits) {
+    x_ = std::ranges::min(keys_of({1, 2, 4}, 20), {}, key_slot);
+    y_ = std::ranges::max(keys_of({2, 4, 3}, 20), {}, key_slot);
+    move_ = fmt::format("LMOVE {} {} LEFT LEFT", x_, y_);
+    const ShardId shard = shard_of(key_slot(y_));
+    cluster_.crash(2);
+    ASSERT_TRUE(cluster_.start(2));
+    for (int i = 0; i < 50'000 && !core(2).settled(shard); ++i) cluster_.run_for(100);
+    cluster_.crash(3);
+    cluster_.run_for(kS);
+    // Machine 4 hands the shard over, and machine 2 waits for machine 3. Each forwards to the other.
+    const NodeId claimant = cluster_.machine(2).id;
+    ASSERT_TRUE(run_until(2 * kS, [&] { return core(4).topology()->peer(claimant)->ceded.test(shard); }));
+    ASSERT_EQ(ask(0, "RPUSH " + x_ + " job"), ":1\r\n");
+    send_move(2);
+    cluster_.crash(0);
+    EXPECT_EQ(lengths(), "10");
+    EXPECT_FALSE(core(2).taken(shard));  // the handover still waits
+}
+
+TEST_P(CrossShard, AnExecutorThatReceivesNothingGetsNoFurtherLocks) {
+    ask(0, "RPUSH " + x_ + " job");
+    for (unsigned other = 1; other < 5; ++other) cluster_.net.cut(other, 0, true);
+    cluster_.run_for(kS);  // the others suspect it by now
+    const Connection mover = connect(0), writer = connect(4);
+    write(mover, {move_});
+    for (int length = 1; length <= 5; ++length) {
+        cluster_.run_for(20 * kMs);
+        write(writer, {"RPUSH " + y_ + " other"});
+        ASSERT_EQ(read(writer, 50 * kMs), fmt::format(":{}\r\n", length));
+    }
+    cluster_.net.heal();
+    EXPECT_EQ(read(mover), bulk("job"));
+    EXPECT_EQ(lengths(), "06");
 }
 
 TEST_P(CrossShard, OnlyALeaderlessLockLapsesAndALateChangeKeepsLaterWrites) {

@@ -48,9 +48,10 @@ void LockSweeper::sweep(ShardId shard) {
         std::erase(suspects_.at(id).locked, shard);
         std::erase(suspects_.at(id).leftovers, shard);
     }
-    if (!has_tables || remote_coordinator_of(peers_.plans.plan(shard)) != 0) return;
+    if (!has_tables) return;
 
     for (const bool is_linearizable : {false, true}) {
+        if (!is_responsible_for(shard, is_linearizable)) continue;
         const StoredLocks stored(*worker_.run.cells, shard, is_linearizable);
         const bool is_sound = stored.read([&](const LockTable& table) {
             for (const AttemptLock& lock : table.locks()) {
@@ -65,6 +66,15 @@ void LockSweeper::sweep(ShardId shard) {
         });
         if (!is_sound) peers_.runner.check_pages(stored.name());
     }
+}
+
+/// While a handover waits, the two replicas each take the other for the coordinator. So a replica that is in
+/// sync and claims the shard checks its leaderless locks too.
+bool LockSweeper::is_responsible_for(ShardId shard, bool is_linearizable) const {
+    if (is_linearizable) return serves_group_of(peers_.plans.ring(), peers_.cluster, shard);
+    const ShardPlan& plan = peers_.plans.plan(shard);
+    return remote_coordinator_of(plan) == 0 ||
+           (plan.self_owns() && !plan.taken && peers_.cluster.settled(shard));
 }
 
 LockSweeper::Suspect& LockSweeper::suspect(const AttemptId& id, bool is_linearizable, int64_t age_ms) {

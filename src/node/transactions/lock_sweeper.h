@@ -1,5 +1,6 @@
-// Finds abandoned locks in the shards that this node coordinates. It pings the executor of each attempt that
-// has held a lock for a while, and recovers the attempt unless the executor says that it still runs.
+// Finds abandoned locks in the shards that this node coordinates or leads. It pings the executor of each
+// attempt that has held a lock for a while, and recovers the attempt unless the executor says that it still
+// runs.
 //
 // A leaderless lock *lapses* if that keeps failing, so its keys stay available.
 //
@@ -35,6 +36,7 @@ class LockSweeper {
     };
 
     void sweep(ShardId shard);
+    bool is_responsible_for(ShardId shard, bool is_linearizable) const;
     Suspect& suspect(const AttemptId& id, bool is_linearizable, int64_t age_ms);
     void on_ping(const AttemptId& id, StepSender::Ping answer);
     void end_check(const AttemptId& id);

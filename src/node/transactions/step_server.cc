@@ -77,6 +77,9 @@ void StepServer::charge_keys(const ShardStep& step, const MeasuredCommand& cost)
 
 StepReply StepServer::run(Call& call, const ShardStep& step) {
     if (!fits_ring(step)) return {StepStatus::failed, "TRYAGAIN the ring is changing"};
+    if (step.kind == StepKind::lock && is_unreachable(step.attempt.node))
+        return {StepStatus::failed,
+                "TRYAGAIN other nodes can't reach this node; the command was not applied"};
     switch (step.kind) {
         case StepKind::read:
         case StepKind::validate:
@@ -107,6 +110,13 @@ bool StepServer::fits_ring(const ShardStep& step) const {
            std::ranges::all_of(step.keys, [&](const StepKey& key) {
                return is_linearizable_cell(ring, key.name) == step.is_linearizable;
            });
+}
+
+/// An executor that can send but not receive would abandon one lock after another, and each would block its
+/// keys until it is recovered.
+bool StepServer::is_unreachable(NodeId executor) const {
+    const Peer* const peer = peers_.plans.topology().peer(executor);
+    return peer != nullptr && (peer->liveness == Liveness::suspect || peer->liveness == Liveness::down);
 }
 
 bool StepServer::has_reserved_key(const ShardStep& step) const {

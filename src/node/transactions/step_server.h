@@ -25,6 +25,7 @@ class StepServer final : public StepHost {
     StepReply run(Call& call, const ShardStep& step);
     StepReply fetch(const Call& call, const ShardStep& step);
     bool fits_ring(const ShardStep& step) const;
+    bool is_unreachable(NodeId executor) const;
     bool has_reserved_key(const ShardStep& step) const;
     std::string lack_of_room(ShardId shard) const;
     StepReply change_table(const Call& call, const ShardStep& step, int64_t* locked_ms = nullptr);
