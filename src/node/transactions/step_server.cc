@@ -3,6 +3,7 @@
 #include "base/hashing/hash.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/call.h"
+#include "keyspace/cells/cell_store.h"
 #include "keyspace/cluster_state/replica_disks.h"
 #include "keyspace/cluster_state/transaction_state.h"
 #include "node/local/dispatch/disk_faults.h"
