@@ -382,6 +382,8 @@ using LastingLock = CrossShard;
 TEST_P(LastingLock, TwoBriefFailuresOfAWaitingTransactionAreNoOutage) {
     const std::string other = std::ranges::min(keys_of({2, 4}, 20), {}, key_slot);
     begin_move(3);
+    cluster_.freeze(0);
+    cluster_.run_for(20 * kMs);  // a majority logs the commit
     for (const unsigned machine : {0U, 1U, 3U}) cluster_.crash(machine);
     const Connection client = connect(4);
     write(client, {fmt::format("LMOVE {} {} LEFT LEFT", y_, other)});
