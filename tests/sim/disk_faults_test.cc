@@ -152,6 +152,18 @@ TEST_P(DiskFaults, DisksThatFillInTurnAreFreedByDeletions) {
     EXPECT_TRUE(takes_writes_soon());
 }
 
+TEST_P(DiskFaults, FullDisksLeaveNoScriptHalfDone) {
+    store_large_values();
+    fill(b_);
+    fill(c_);
+    cluster_.run_for(kS);
+    const std::string replace = "EVAL \"redis.call('DEL', KEYS[1]) return redis.call('INCR', KEYS[2])\" 2 ";
+    for (const char* const key : {"{t}large0", "{t}large1"}) ask(a_, replace + key + " {t}replaced");
+    heal();
+    EXPECT_THAT(ask(a_, "EXISTS {t}large0 {t}large1") + ask(a_, "INCRBY {t}replaced 0"),
+                testing::AnyOf(":1\r\n:1\r\n", ":0\r\n:2\r\n"));
+}
+
 TEST_P(DiskFaults, DisksThatFillTogetherAreFreedByExpiry) {
     store_large_values("EX 4");
     for (const unsigned machine : {a_, b_, c_}) fill(machine);

@@ -20,6 +20,7 @@
 #include "node/local/clients/client_pause.h"
 #include "node/local/clients/client_registry.h"
 #include "node/local/clients/key_waits.h"
+#include "node/local/core/marked_scripts.h"
 #include "node/local/core/memory_overhead.h"
 #include "node/local/core/node_environment.h"
 #include "node/local/core/running_script.h"
@@ -78,6 +79,7 @@ struct NodeCore {
     RenamedCommands renamed;
     KeyWaits key_waits;
     RunningScript running_script;
+    MarkedScripts scripts_past_disk_limit;  // those that have added data although the disk was full
     ClientPause pause;
     MigratingKeys migrating;
     Monitors monitors;

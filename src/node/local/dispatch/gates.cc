@@ -220,12 +220,10 @@ bool log_works(const GateInput& in, std::string& why) {
     return (in.worker.coordinator != nullptr && is_routed) || own_log_works(in, why);
 }
 
-/// The router can't tell what a script will add, so each of its commands is checked where it runs.
-bool logs_take_inner_command(const GateInput& in, std::string& why) {
-    if (in.worker.coordinator != nullptr && (!has(in, kWrite) || in.worker.workspace_run != nullptr)) return true;
-    if (!own_log_works(in, why)) return false;
+/// Of a command inside a script.
+bool replicas_have_room(const GateInput& in, std::string& why) {
     const RunningCommand& run = in.worker.run;
-    if (!run.is_linearizable || frees_space(in.spec)) return true;
+    if (!run.is_linearizable) return true;
     const ShardId shard = run.known.empty() ? 0 : run.known.front().shard();
     if (!ReplicaDisks(*run.topology, *in.node.cluster).lacks_room(shard)) return true;
     why = kReplicasLackRoom;
@@ -398,7 +396,16 @@ bool may_run_inside(const GateInput& in, std::string& why) {
         why = kOutOfMemory;
         return false;
     }
-    return pass_all<fits_cluster, logs_take_inner_command, may_write_here, fits_entry_limit>(in, why);
+    return pass_all<fits_cluster, may_write_here, fits_entry_limit>(in, why);
+}
+
+bool logs_take_inner_command(const GateInput& in, bool counts_as_adding, std::string& why) {
+    if (in.worker.coordinator != nullptr && (!has(in, kWrite) || in.worker.workspace_run != nullptr)) return true;
+    if (counts_as_adding && in.node.log_refuses_data()) {
+        why = log_refusal(in.node);
+        return false;
+    }
+    return own_log_works(in, why) && ((frees_space(in.spec) && !counts_as_adding) || replicas_have_room(in, why));
 }
 
 bool may_run_meanwhile(const GateInput& in, std::string& why) {

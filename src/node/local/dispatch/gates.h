@@ -62,6 +62,10 @@ bool waits_for_flush(const GateInput& in);
 /// On a cluster, under the command's locks: whether what RENAME or COPY would write is small enough to travel whole.
 bool fits_one_cell(const WorkerCore& worker, DbId db, const CommandSpec& spec, Args args, std::string& why);
 /// The same for a command inside another one that has passed: under locks, so nothing is evicted for it.
+/// It leaves the disks to logs_take_inner_command().
 bool may_run_inside(const GateInput& in, std::string& why);
+/// The router can't tell what a script will add, so each of its commands is checked where it runs. With
+/// `counts_as_adding`, a full disk refuses a deletion too.
+bool logs_take_inner_command(const GateInput& in, bool counts_as_adding, std::string& why);
 
 }  // namespace torc

@@ -133,8 +133,23 @@ std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
         return "ERR Write commands are not allowed from read-only scripts.";
     if (lacks_replicas_ && (spec.flags & kWrite) != 0) return std::string(kTooFewReplicas);
     std::string why = client_.worker.coordinator == nullptr ? std::string() : refusal_on_cluster(spec, words);
-    if (why.empty()) may_run_inside({node_, client_.worker, *client_.state, spec, words}, why);
-    return why;
+    const GateInput in{node_, client_.worker, *client_.state, spec, words};
+    if (!why.empty() || !may_run_inside(in, why)) return why;
+    return refusal_by_disks(in);
+}
+
+/// A refusal after the first write would leave half of the script's work, so the script goes on in the space
+/// that is kept for deletions. One that begins with a deletion could use up that space run by run. It is
+/// therefore refused at its deletion from then on.
+std::string ScriptRun::refusal_by_disks(const GateInput& in) {
+    constexpr uint64_t kMaxBytesPastDiskLimit = 1 << 20;
+    const bool counts_as_adding =
+        !has_written() && frees_space(in.spec) && node_.scripts_past_disk_limit.may_contain(terms_.name);
+    std::string why;
+    if (logs_take_inner_command(in, counts_as_adding, why) || !has_written()) return why;
+    node_.scripts_past_disk_limit.add(terms_.name);
+    bytes_past_disk_limit_ += data_added(in.client, in.spec, in.args);
+    return bytes_past_disk_limit_ <= kMaxBytesPastDiskLimit ? std::string() : why;
 }
 
 std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {

@@ -20,6 +20,7 @@ class ReplyWriter;
 struct Call;
 struct ClientCore;
 struct CommandSpec;
+struct GateInput;
 struct NodeCore;
 
 class ScriptRun final : public ScriptHost, public KillableScript {
@@ -56,6 +57,7 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     std::string refusal() const;
     /// Returns an error reply if the script may not run this command.
     std::string refusal_of(const CommandSpec& spec, Args words);
+    std::string refusal_by_disks(const GateInput& in);
     bool changes_nothing() const;
     /// On a cluster the other replicas have been asked for the keys that the script names, and for no others.
     std::string refusal_on_cluster(const CommandSpec& spec, Args words);
@@ -83,7 +85,8 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     const int64_t began_ns_;
     const bool lacks_replicas_;  // as of the start, so that min-replicas-to-write stops no script halfway
     int64_t busy_threshold_ms_ = -1;  // -1: not looked up
-    bool runs_again_ = false;         // this run is taken back (script_retry.h)
+    uint64_t bytes_past_disk_limit_ = 0;
+    bool runs_again_ = false;  // this run is taken back (script_retry.h)
     std::atomic<Fate> fate_{Fate::open};
 };
 
