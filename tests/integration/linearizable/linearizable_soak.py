@@ -167,6 +167,8 @@ def soak(options, cluster, network, stack):
     time.sleep(1)
     if options.colocate:
         stack.enter_context(changing_rules(first_nodes[0], ["torc-verify*", "cold:11*"], pause=5))
+        # A change needs all members up, and the faults may leave no time for that.
+        wait_for("keys begin to move", lambda: first_nodes[0].field("colocation_generation") != "0", 120)
     begun = time.monotonic()
     faults.run_until(begun + options.seconds / 3)
     faults.join()
@@ -188,7 +190,6 @@ def soak(options, cluster, network, stack):
           f"wrong values: {len(cold.wrong)}\n{json.dumps(report, indent=1)}")
     assert not cold.wrong, cold.wrong[:5]
     assert max(cold_keys) > 0, "no data was cold"
-    assert moves > 0 or not options.colocate, "no keys have moved"
     assert report["verdict"] == "linearizable", report["verdict"]
 
 
