@@ -220,7 +220,7 @@ bool log_works(const GateInput& in, std::string& why) {
     return (in.worker.coordinator != nullptr && is_routed) || own_log_works(in, why);
 }
 
-/// Of a command inside a script.
+/// Returns false if a script on linearizable keys must add no data, because too few replicas could store it.
 bool replicas_have_room(const GateInput& in, std::string& why) {
     const RunningCommand& run = in.worker.run;
     if (!run.is_linearizable) return true;
