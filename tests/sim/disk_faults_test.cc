@@ -160,8 +160,9 @@ TEST_P(DiskFaults, FullDisksLeaveNoScriptHalfDone) {
     const std::string replace = "EVAL \"redis.call('DEL', KEYS[1]) return redis.call('INCR', KEYS[2])\" 2 ";
     for (const char* const key : {"{t}large0", "{t}large1"}) ask(a_, replace + key + " {t}replaced");
     heal();
-    EXPECT_THAT(ask(a_, "EXISTS {t}large0 {t}large1") + ask(a_, "INCRBY {t}replaced 0"),
-                testing::AnyOf(":1\r\n:1\r\n", ":0\r\n:2\r\n"));
+    // Only a leader checks the disks of the other replicas, and refuses the second run at its deletion.
+    EXPECT_EQ(ask(a_, "EXISTS {t}large0 {t}large1") + ask(a_, "INCRBY {t}replaced 0"),
+              GetParam() ? ":1\r\n:1\r\n" : ":0\r\n:2\r\n");
 }
 
 TEST_P(DiskFaults, DisksThatFillTogetherAreFreedByExpiry) {

@@ -2,6 +2,7 @@
 // acknowledged.
 #include <gmock/gmock.h>
 
+#include "repl/cell/cell_delta.h"
 #include "repl/cell/unseen_writes.h"
 #include "tests/node/cluster_fixture.h"
 #include "tests/repl/paged_fixture.h"
@@ -273,6 +274,41 @@ TEST_F(RacingCoordinator, AnUnsettledFirstOwnerPassesForwardsOnToItsSubstitute) 
     EXPECT_FALSE(passed.relayed) << "B may have ceded the shard back already";
     EXPECT_EQ(passed.deadline_ms, message.deadline_ms);
     EXPECT_THAT(sent_to(kC, BusKind::read), IsEmpty());
+}
+
+/// The key is a list in pages, so its writes are deltas. A replica checks a delta only by its seen dots.
+class RacingDeltas : public RacingCoordinator {
+  protected:
+    void SetUp() override {
+        RacingCoordinator::SetUp();
+        std::string push = "RPUSH " + key_;
+        for (int i = 0; i < 200; ++i) push += " job" + std::to_string(i);
+        ASSERT_EQ((*client_)(push), "");
+        for (const NodeId owner : {kB, kC}) ack(owner, merge_to(owner));
+        ASSERT_EQ(client_->take(), ":200\r\n");
+    }
+    bool gets_seen_dots(NodeId id) {
+        const Sent sent = sent_to(id, BusKind::merge).at(0);
+        const MergeMessage merge = *decode_merge(sent.body);
+        EXPECT_TRUE(has_deltas(merge.changes));
+        return merge.seen.has_value();
+    }
+};
+
+TEST_F(RacingDeltas, KeepTheirSeenDotsWhileALinkIsDown) {
+    unlink(kB);
+    EXPECT_EQ((*client_)("LPOP " + key_), "");
+    EXPECT_TRUE(gets_seen_dots(kC));
+    link(kB);
+    pass_ms(100);
+    EXPECT_TRUE(gets_seen_dots(kB));
+}
+
+TEST_F(RacingDeltas, LackTheirSeenDotsOnlyForAnOlderReplica) {
+    link(kB, true, 0, MergeMessage::kRacesSince - 1);
+    EXPECT_EQ((*client_)("LPOP " + key_), "");
+    EXPECT_FALSE(gets_seen_dots(kB));
+    EXPECT_TRUE(gets_seen_dots(kC));
 }
 
 }  // namespace coordinator_races_test_cc

@@ -174,7 +174,10 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
     const auto seen = deltas ? std::optional(versions_seen_by_deltas(run.changes)) : std::nullopt;
     const std::string& patched = run.patched_changes;
     const bool patches = !patched.empty() && !deltas && sends_patches(state, shard, plan);
-    if (WriteGroup* const batch = batches_.for_write(plan, terms, (patches ? patched : run.changes).size())) {
+    // A batch has one message for all replicas. Each that can read `seen` must get it (invariant 2).
+    const bool may_batch = !seen || WriteGroup::all_speak(peers_, plan, MergeMessage::kRacesSince);
+    const size_t bytes = (patches ? patched : run.changes).size();
+    if (WriteGroup* const batch = may_batch ? batches_.for_write(plan, terms, bytes) : nullptr) {
         const bool waits = !batch->is_met_at_once();
         if (!waits) peers_.times.count(true, terms.level, 0);
         const bool wants_receipt = state.request.source.origin != 0 && waits && has_reply && !patches &&

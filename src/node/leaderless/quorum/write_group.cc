@@ -66,10 +66,6 @@ bool WriteGroup::carries_receipts_for(NodeId origin) {
 
 void WriteGroup::add(ClientCore& client, ShardId shard, std::string_view changes,
                      std::optional<std::string_view> seen, std::string_view receipt, uint64_t reply) {
-    const auto is_older = [this](const Target& target) {
-        return peers_.links.version_of(target.node) < MergeMessage::kRacesSince;
-    };
-    if (seen && std::ranges::any_of(targets_, is_older)) seen.reset();
     append_message(messages_, MergeMessage{next_number(), MergeReason::write, changes, seen, receipt});
     add_write(client, shard, changes.size(), reply);
 }
