@@ -108,6 +108,24 @@ TEST_F(ClusterWalks, WalksWaitForAReplicaThatIsInSync) {
     EXPECT_TRUE(run_until([&] { return *size == ":60\r\n"; })) << *size;
 }
 
+// The node returns without its latest writes, before any other node has suspected it.
+TEST_F(ClusterWalks, AWalkThatWaitsForARestartingNodeMissesNoKey) {
+    form_without_transactions(4);
+    std::string sets = "PING";
+    for (int i = 0; i < 60; ++i) sets += fmt::format("\r\nSET k{} 1", i);
+    call(1, sets);
+    cluster_.power_loss(3);
+    cluster_.run_for(20 * kMs);
+    const Reply size = send(0, 1, "DBSIZE"), keys = send(1, 1, "KEYS *"),
+                page = send(2, 1, "SCAN 0 COUNT 999");
+    cluster_.run_for(20 * kMs);
+    ASSERT_TRUE(cluster_.start(3));
+    ASSERT_TRUE(run_until([&] { return !size->empty() && !keys->empty() && !page->empty(); }));
+    EXPECT_EQ(*size, ":60\r\n");
+    EXPECT_THAT(*keys, testing::StartsWith("*60\r\n"));
+    EXPECT_THAT(reply_tree(*page).items.at(1).items, testing::SizeIs(60));
+}
+
 TEST_F(ClusterWalks, KeysOfOtherNodesStayUntilTheCommandHasRun) {
     form_without_transactions(4);
     std::string adds = "PING", sources;

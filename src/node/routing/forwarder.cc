@@ -18,6 +18,14 @@
 namespace torc {
 namespace {
 
+PackedCommands without_shard_prefix(const PackedCommands& prefixed) {
+    const std::vector<std::string_view> words = prefixed.views().front();
+    PackedCommands plain;
+    plain.db = prefixed.db;
+    plain.add(Args(words).subspan(2));
+    return plain;
+}
+
 /// The commands of one connection that may be in flight to a coordinator that needs a round trip for each.
 constexpr uint32_t kSlowCoordinatorWindow = 16;
 
@@ -158,11 +166,15 @@ void Forwarder::aim_blocked_command(ForwardedRequest& request) const {
 }
 
 void Forwarder::send_to_peer(ForwardedRequest&& request, NodeId target) {
-    if (__builtin_expect(request.commands.db != 0, 0)) {
+    // Without a link the request stays as it is, and its next attempt is checked again.
+    const auto is_older_than = [&](uint16_t needed) {
         const uint16_t version = peers_.links.version_of(target);
-        if (version != 0 && version < kBusVersionDatabases)
-            return request.done(fmt::format("-{}\r\n", kDatabasesNotEnabled));
-    }
+        return version != 0 && version < needed;
+    };
+    if (__builtin_expect(request.commands.db != 0, 0) && is_older_than(kBusVersionDatabases))
+        return request.done(fmt::format("-{}\r\n", kDatabasesNotEnabled));
+    if (!request.transaction && request.commands.name() == kForShards && is_older_than(kBusVersionForShards))
+        request.commands = without_shard_prefix(request.commands);
     if (ClientCore* const client = request.client()) {
         std::vector<NodeId>& sessions = client->cluster.sessions_at;
         if (std::ranges::find(sessions, target) == sessions.end()) sessions.push_back(target);

@@ -42,6 +42,19 @@ int64_t count_of_scan(Args args) {
     return count;
 }
 
+std::optional<ScanCursor> cursor_of_scan(const RouteInput& in) {
+    return has_tagged_cursor(in.spec())
+               ? parse_tagged_cursor(in.args[1])
+               : ScanCursor::decode(std::strtoull(std::string(in.args[1]).c_str(), nullptr, 10));
+}
+
+/// The shards of a forwarded walk for which its sender has chosen this node.
+ShardSet assigned_shards(const RouteInput& in) {
+    if (const auto& shards = in.client.cluster.request.walked_shards) return *shards;
+    const auto cursor = in.spec().spread == Spread::by_cursor ? cursor_of_scan(in) : std::nullopt;
+    return cursor ? ShardSet().set(shard_of(cursor->slot)) : ShardSet();
+}
+
 }  // namespace
 
 Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
@@ -51,7 +64,8 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
             return in.refuse(fmt::format("ERR {} can't be forwarded", upper_case(in.spec().name)));
         return in.client.replies->empty() ? Routed::here : in.wait_for_replies();
     }
-    if (!in.is_from_client() || spread == Spread::this_node) return Routed::here;
+    if (spread == Spread::this_node) return Routed::here;
+    if (!in.is_from_client()) return admit_forwarded_walk(peers_, in, assigned_shards(in));
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
     if (walks_own_share(peers_, in)) return Routed::here;
     if (spread == Spread::by_cursor) return route_by_cursor(in);
@@ -59,10 +73,7 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
 }
 
 Routed KeylessRouter::route_by_cursor(const RouteInput& in) {
-    const std::optional<ScanCursor> cursor =
-        has_tagged_cursor(in.spec())
-            ? parse_tagged_cursor(in.args[1])
-            : ScanCursor::decode(std::strtoull(std::string(in.args[1]).c_str(), nullptr, 10));
+    const std::optional<ScanCursor> cursor = cursor_of_scan(in);
     if (!cursor) return Routed::here;  // the command only returns the first cursor, or an error
     const ShardId shard = shard_of(cursor->slot);
     NodeId node = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
@@ -126,14 +137,13 @@ bool KeylessRouter::takes_shards(NodeId owner) const {
 }
 
 /// This node assigns the shards. If each owner chose by its own view, a shard that is being handed over would
-/// be covered twice or not at all.
-std::vector<ForwardedRequest> KeylessRouter::requests_for(const Shares& shares, Args words) const {
+/// be covered twice or not at all. Forwarder removes the prefix for an older release.
+std::vector<ForwardedRequest> KeylessRouter::requests_for(const Shares& shares, Args words) {
     std::vector<ForwardedRequest> requests;
     for (const auto& [owner, shards] : shares) {
         const std::string shard_bytes = shard_set_bytes(shards);
         std::vector<std::string_view> prefixed(words.begin(), words.end());
-        if (owner == peers_.cluster.self || peers_.links.version_of(owner) >= kBusVersionForShards)
-            prefixed.insert(prefixed.begin(), {kForShards, shard_bytes});
+        prefixed.insert(prefixed.begin(), {kForShards, shard_bytes});
         requests.push_back(read_request(prefixed, 0, owner));
     }
     return requests;

@@ -41,7 +41,7 @@ class KeylessRouter {
     Routed scan_from(const RouteInput& in, ShardId shard, NodeId node, unsigned end_shard);
     unsigned end_of_scan(const RouteInput& in, ShardId first) const;
     bool takes_shards(NodeId owner) const;
-    std::vector<ForwardedRequest> requests_for(const Shares& shares, Args words) const;
+    static std::vector<ForwardedRequest> requests_for(const Shares& shares, Args words);
     Routed gather(const RouteInput& in, std::vector<ForwardedRequest> parts, std::vector<size_t> places = {});
     Routed ask_all_owners(const RouteInput& in);
 

@@ -93,6 +93,14 @@ Routed admit_walks(PeerLayer& peers, const RouteInput& in) {
     return waits ? Routed::wait : in.refuse(refusal);
 }
 
+Routed admit_forwarded_walk(PeerLayer& peers, const RouteInput& in, const ShardSet& shards) {
+    const ShardSet behind = peers.plans.ring().owned(peers.cluster.self) & ~peers.cluster.settled_shards();
+    if ((shards & behind).none() || !needs_whole_copies(peers, in.client, in.spec())) return Routed::here;
+    return peers.paused.pause(in.client, PauseReason::replica, nullptr, peers.clock.request_timeout_ms())
+               ? Routed::wait
+               : in.refuse(kWalkIsEarly);
+}
+
 bool walks_own_share(PeerLayer& peers, const RouteInput& in) {
     return !has_tagged_cursor(in.spec()) && walks_own_share(*in.client.state, peers.local.settings(),
                                                             peers.plans.topology(), peers.cluster.self);

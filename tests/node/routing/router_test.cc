@@ -1,6 +1,7 @@
 // Where commands run.
 #include <gmock/gmock.h>
 
+#include "keyspace/cells/internal_commands.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {
@@ -261,6 +262,23 @@ TEST_F(ReadsOfOwners, GoToTheCoordinatorForAWhileWhenReplicasDiffered) {
     pass_ms(1100);
     client_ = &connect();
     EXPECT_FALSE(goes_on());
+}
+
+using ForwardedWalks = ClusterFixture;
+
+TEST_F(ForwardedWalks, TheLinkThatCarriesAWalkDecidesWhetherItNamesItsShards) {
+    start_cluster({kB, kC});
+    for (const auto& [version, words] : {std::pair(kBusVersionMax, 3), {kBusVersionForShards - 1, 1}}) {
+        unlink(kB);
+        EXPECT_EQ(connect()("DBSIZE"), "");
+        link(kB, true, 0, version);
+        pass_ms(100);
+        const Sent sent = sent_to(kB, BusKind::forward).at(0);
+        const ForwardMessage forward = *decode_forward(sent.body);
+        EXPECT_THAT(forward.commands.at(0), SizeIs(words));
+        EXPECT_EQ(forward.commands.at(0).back(), "DBSIZE");
+        pass_deadline();
+    }
 }
 
 }  // namespace
