@@ -32,9 +32,9 @@ class LogFixture {
     explicit LogFixture(uint64_t segment_bytes = 4096) { options.segment_bytes = segment_bytes; }
     ~LogFixture() { close_all(); }
 
-    /// Opens set and log, recovering what is there.
-    Result<RecoveryReport> start() {
-        auto opened = SegmentSet::open(disk, kDirectory, 42, 16);
+    /// Opens set and log, recovering what is there. `decorator` wraps `disk`, if it is given.
+    Result<RecoveryReport> start(Disk* decorator = nullptr) {
+        auto opened = SegmentSet::open(decorator != nullptr ? *decorator : disk, kDirectory, 42, 16);
         if (!opened) return fail(opened.error());
         set = std::move(*opened);
         found.clear();

@@ -357,15 +357,22 @@ void Log::follow(Lsn lsn) {
 Result<Lsn> Log::roll() {
     constexpr Lsn kLastOfMillisecond = 0xffff;
     Lsn last = 0;
+    std::shared_ptr<const LogSegment> closed;  // the newest
     {
         const std::lock_guard guard(core_->lock);
         last = last_lsn_.load(std::memory_order_relaxed);
         core_->roll(last, 0);
+        if (core_->unsealed.size() > 1) closed = core_->unsealed.end()[-2];
         if (followed_lsn() != 0)
             core_->rolled_lsn =
                 core_->dated(std::max(last, followed_lsn()), core_->clock.wall_ms()) | kLastOfMillisecond;
     }
-    while (!flush()) {
+    // flush() goes by LSNs, and so may return while another thread is writing a sync mark.
+    const auto lacks_bytes = [&] {
+        const std::lock_guard guard(core_->lock);
+        return closed != nullptr && closed->written < closed->appended;
+    };
+    while (!flush() || lacks_bytes()) {
         if (state() != State::ok) return fail(ErrorKind::io, state_message());
         std::this_thread::yield();  // another thread is writing
     }

@@ -4,11 +4,14 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <functional>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/io/disk.h"
+#include "base/io/forwarding_disk.h"
 #include "engine/format/segment_file.h"
 #include "engine/log/segment_set_writer.h"
 #include "tests/engine/log_fixture.h"
@@ -403,6 +406,45 @@ TEST(Log, NoFlushIsLost) {
         ASSERT_EQ(f.log->written_lsn(), f.log->last_lsn());
         ASSERT_EQ(f.log->buffered_bytes(), 0u);
     }
+}
+
+/// Calls `during_next_write` once, from inside a write.
+struct InterruptedDisk final : ForwardingDisk {
+    struct InterruptedFile final : ForwardingFile {
+        InterruptedFile(std::unique_ptr<File> file, InterruptedDisk& owner)
+            : ForwardingFile(std::move(file)), disk(owner) {}
+        Result<void> write_at(uint64_t offset, std::span<const std::string_view> pieces) override {
+            if (disk.during_next_write) std::exchange(disk.during_next_write, nullptr)();
+            return file_->write_at(offset, pieces);
+        }
+        InterruptedDisk& disk;
+    };
+    using ForwardingDisk::ForwardingDisk;
+    Result<std::unique_ptr<File>> create(const std::string& path) override {
+        return std::make_unique<InterruptedFile>(disk_.create(path).value(), *this);
+    }
+    std::function<void()> during_next_write;
+};
+
+// A sync mark has no LSN, so the written LSN doesn't show that it is still on its way.
+TEST(Log, ARollWaitsForASyncMarkThatAnotherThreadIsWriting) {
+    LogFixture f;
+    InterruptedDisk disk(f.disk);
+    ASSERT_TRUE(f.start(&disk));
+    f.put("k", "v");
+    ASSERT_TRUE(f.log->sync());
+    std::atomic<bool> has_closed{false};
+    std::thread closer;
+    disk.during_next_write = [&] {
+        closer = std::thread([&] {
+            EXPECT_TRUE(f.log->close());
+            has_closed = true;
+        });
+        for (int i = 0; i < 2000 && !has_closed; ++i) std::this_thread::yield();
+    };
+    EXPECT_TRUE(f.log->flush());
+    closer.join();
+    f.close_all();
 }
 
 }  // namespace
