@@ -434,8 +434,8 @@ void Observer::look_for_settled(unsigned machine) {
     Machine& state = at(machine);
     const int64_t now = cluster_.events.now_us();
     const uint64_t unsettles = cluster.unsettle_count();
-    if (std::exchange(state.unsettles, unsettles) != unsettles) state.unsettled_us = now;
-    if (now - state.settling_us < kSettlingLookUs) return;
+    const bool has_unsettled = std::exchange(state.unsettles, unsettles) != unsettles;
+    if (!has_unsettled && now - state.settling_us < kSettlingLookUs) return;
     state.settling_us = now;
     const ShardSet settled = cluster.settled_shards();
     for (const auto& [shard, key] : all_) {
@@ -453,6 +453,8 @@ void Observer::look_for_settled(unsigned machine) {
         }
         key->trusted = (key->trusted & ~(1u << machine)) | trusts;
     }
+    // The shards that are still in sync have caught up before this moment.
+    if (has_unsettled) state.unsettled_us = now;
 }
 
 bool Observer::holds_majority(const std::vector<NodeId>& owners, const Acknowledged& write) const {
