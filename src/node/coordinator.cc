@@ -373,7 +373,7 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
                               [&](auto& request) { peers_.grantor.on_request(link, from.epoch, request); });
         case BusKind::lease_grant:
             return if_decoded(decode_lease_grant(body),
-                              [&](auto& grant) { peers_.cluster.leases.add(link.peer, from.epoch, grant); });
+                              [&](auto& grant) { peers_.leases.on_grant(link.peer, from.epoch, grant); });
         case BusKind::doubt:
             return if_decoded(decode_doubt(body),
                               [&](auto& fence) { peers_.fencing.on_announcement(fence); });

@@ -2,9 +2,10 @@
 // of every replica of a shard, no write to the shard is acknowledged without this node. A quorum read then
 // needs no other replica, if
 //
-//   - the copy is verified: it was compared with the other replicas after the last write that any missed, and
+//   - the copy is verified: it was compared with the other replicas after the last write that any missed,
 //   - the key's slot hasn't changed since the leases were requested. A later change may not have reached the
-//     other holders, and their reads must not go back behind one that this node has answered.
+//     other holders, and their reads must not go back behind one that this node has answered, and
+//   - no lease has lapsed since then. Its grantor may meanwhile have answered a read without this node.
 //
 // A request is named by the time at which it was sent, and its lease runs from then.
 //
@@ -46,14 +47,16 @@ class ReadLeases {
     // ---- requests and grants
     /// Call it before a request of that time is sent.
     void begin_request(int64_t now_ms);
-    /// `epoch` is that of the ring under which the lease was requested and granted.
-    void add(NodeId grantor, uint64_t epoch, const LeaseGrant& grant);
+    /// `epoch` is that of the ring under which the lease was requested and granted. `now_ms` must be read
+    /// after the grant has arrived.
+    void add(NodeId grantor, uint64_t epoch, const LeaseGrant& grant, int64_t now_ms);
     /// Voids all leases, and the grants that are on their way.
     void give_up();
 
     struct Lease {
         NodeId grantor = 0;
-        int64_t since_ms = 0;  // the latest request that all its threads have granted
+        int64_t since_ms = 0;    // the latest request that all its threads have granted
+        int64_t resumed_ms = 0;  // none of their leases has lapsed after this time
     };
     struct Held {
         uint64_t version = 0;
@@ -92,14 +95,19 @@ class ReadLeases {
     static constexpr int64_t kWantedMs = 2000;
     static constexpr int64_t kNever = INT64_MIN;
 
+    struct OfThread {
+        int64_t requested_ms = kNever;
+        int64_t resumed_ms = kNever;  // when the first grant after a time without a lease arrived
+    };
+
     void copy_to(Held& held) const;
     void unverify_locked(const ShardSet& shards);
 
     mutable std::mutex mutex_;
     uint64_t epoch_ = 0;
-    std::map<NodeId, std::vector<int64_t>> granted_ms_;  // by the grantor's thread
-    int64_t requested_ms_ = 0;                           // the latest request
-    int64_t given_up_ms_ = kNever;                       // requests up to this one are void
+    std::map<NodeId, std::vector<OfThread>> granted_;  // by the grantor's thread
+    int64_t requested_ms_ = 0;                         // the latest request
+    int64_t given_up_ms_ = kNever;                     // requests up to this one are void
     uint64_t misses_ = 0;
     std::array<uint64_t, kShards> last_miss_{};
 

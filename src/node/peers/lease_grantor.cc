@@ -110,7 +110,7 @@ void LeaseGrantor::grant(const Request& request) {
     TORC_CHECK(clock_.now_ms() >= no_grants_until_ms_);  // Invariant 24
     const LeaseGrant lease{request.requested_ms, thread_, threads_, std::exchange(holder.missed, {})};
     if (request.link == 0)
-        cluster_.leases.add(cluster_.self, plans_.ring().epoch(), lease);
+        cluster_.leases.add(cluster_.self, plans_.ring().epoch(), lease, clock_.now_ms());
     else
         links_.answer(request.link, lease);
 }

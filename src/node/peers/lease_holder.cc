@@ -48,17 +48,19 @@ void LeaseHolder::note_demand(int64_t now_ms) {
         cluster_.leases.want(now_ms);
 }
 
-/// The oldest of the replicas' leases, this node's own included. Nothing if one is missing.
+/// The oldest of the replicas' leases, this node's own included. Nothing if one is missing, or has lapsed
+/// since.
 std::optional<int64_t> LeaseHolder::held_since_ms(const ShardPlan& plan) const {
     if (held_.epoch != plans_.ring().epoch() || held_.epoch < cluster_.epoch_heard()) return std::nullopt;
-    int64_t since_ms = INT64_MAX;
+    int64_t since_ms = INT64_MAX, resumed_ms = INT64_MIN;
     for (const Replica& replica : plan.replicas) {
         const auto lease =
             std::ranges::lower_bound(held_.leases, replica.id, {}, &ReadLeases::Lease::grantor);
         if (lease == held_.leases.end() || lease->grantor != replica.id) return std::nullopt;
         since_ms = std::min(since_ms, lease->since_ms);
+        resumed_ms = std::max(resumed_ms, lease->resumed_ms);
     }
-    return since_ms;
+    return resumed_ms < since_ms ? std::optional(since_ms) : std::nullopt;
 }
 
 /// A member of an older release would neither keep a promise, nor wait for leases to end in a ring change.
@@ -80,6 +82,10 @@ bool LeaseHolder::renew() {
     own_grantor_.on_own_request(now_ms);
     send({now_ms});
     return true;
+}
+
+void LeaseHolder::on_grant(NodeId grantor, uint64_t epoch, const LeaseGrant& grant) {
+    cluster_.leases.add(grantor, epoch, grant, read_clocks_ms());
 }
 
 void LeaseHolder::on_topology_change() {

@@ -47,6 +47,7 @@ class LeaseHolder {
     }
     /// When the leases must be renewed, or INT64_MAX.
     int64_t next_due_ms() const { return has_requested_ ? renew_ms_ : INT64_MAX; }
+    void on_grant(NodeId grantor, uint64_t epoch, const LeaseGrant& grant);
     /// Returns the leases at once if this node is about to stop, so that no write waits for their end.
     void on_topology_change();
 

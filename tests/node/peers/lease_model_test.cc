@@ -26,6 +26,7 @@ enum class LeaseRule : uint8_t {
     grants_name_misses,
     grants_name_misses_of_others,
     changed_slots_are_not_served,
+    lapsed_leases_need_later_grants,
     leases_allow_for_drift,
     restarts_assume_promises,
 };
@@ -36,6 +37,8 @@ class LeaseModel {
         for (Replica& replica : replicas_) replica.clock_percent = rng_.one_in(2) ? 100 : 110;
         read_odds_ = 2 + rng_.below(30);
         restarts_ = rng_.one_in(3);
+        delays_writes_ = rng_.one_in(2);
+        holders_ = rng_.one_in(4) ? 1 : kNodes;
     }
 
     /// Returns false at the first stale read.
@@ -56,7 +59,7 @@ class LeaseModel {
                              kLongAgo = -1000;
     using Writes = uint64_t;
 
-    /// A write, or a quorum read. A read first collects copies, and then writes their union back.
+    /// A write, or a quorum read. A read first collects copies, and writes their union back if they differ.
     struct Operation {
         int64_t begun_ms = 0;
         Writes writes = 0;
@@ -64,6 +67,7 @@ class LeaseModel {
         bool is_repair = false;
         std::array<bool, kNodes> answered = {};
         bool has_replied = false;
+        Writes in_all_answers = ~Writes{0};
     };
     struct Promise {
         int64_t until_ms = kLongAgo;
@@ -76,7 +80,7 @@ class LeaseModel {
         std::array<Promise, kNodes> promises;
         int64_t no_grants_until_ms = kLongAgo;
         std::array<int64_t, kNodes> granted_ms = {kLongAgo, kLongAgo, kLongAgo};
-        int64_t requested_ms = kLongAgo, changed_ms = kLongAgo;
+        int64_t requested_ms = kLongAgo, changed_ms = kLongAgo, resumed_ms = kLongAgo;
         uint64_t misses = 0;
         std::array<bool, kNodes> compared = {};
     };
@@ -150,6 +154,7 @@ class LeaseModel {
                     const auto found = at(node).operations.find(id);
                     if (found == at(node).operations.end()) return;
                     found->second.answered[other] = true;
+                    found->second.in_all_answers &= copy;
                     if (found->second.must_read) found->second.writes |= copy;
                 });
             });
@@ -176,7 +181,10 @@ class LeaseModel {
             operation.has_replied = true;
             if (operation.must_read) {
                 has_stale_read_ |= (*operation.must_read & ~operation.writes) != 0;
-                begin(node, {.begun_ms = clock_ms(node), .writes = operation.writes, .is_repair = true});
+                if (operation.writes == operation.in_all_answers)
+                    visible_ |= operation.writes;
+                else
+                    begin(node, {.begun_ms = clock_ms(node), .writes = operation.writes, .is_repair = true});
                 return true;
             }
             visible_ |= operation.writes;
@@ -223,6 +231,8 @@ class LeaseModel {
                 return;
         promise = {.until_ms = granted.until_ms, .has_missed = false};
         send(grantor, holder, [this, grantor, holder, requested_ms, has_missed = granted.has_missed] {
+            if (clock_ms(holder) >= at(holder).granted_ms[grantor] + ReadLeases::kValidMs)
+                at(holder).resumed_ms = clock_ms(holder);
             at(holder).granted_ms[grantor] = requested_ms;
             if (!has_missed || !keeps(LeaseRule::grants_name_misses)) return;
             ++at(holder).misses;
@@ -233,23 +243,31 @@ class LeaseModel {
     bool has_lease(size_t node) {
         const int64_t since_ms = std::ranges::min(at(node).granted_ms);
         const int64_t valid_ms = keeps(LeaseRule::leases_allow_for_drift) ? ReadLeases::kValidMs : kPromiseMs;
+        if (at(node).resumed_ms >= since_ms && keeps(LeaseRule::lapsed_leases_need_later_grants))
+            return false;
         return clock_ms(node) < since_ms + valid_ms && std::ranges::count(at(node).compared, false) == 0 &&
                (at(node).changed_ms < since_ms || !keeps(LeaseRule::changed_slots_are_not_served));
     }
 
+    void write(size_t node) {
+        if (delays_writes_) stall(node, (node + 1 + rng_.below(kNodes - 1)) % kNodes);
+        begin(node, {.begun_ms = clock_ms(node), .writes = Writes{1} << writes_++});
+    }
+
     void work(size_t node) {
-        if (clock_ms(node) >= at(node).requested_ms + ReadLeases::kRenewMs) request_leases(node);
-        if (rng_.one_in(200) && writes_ < 64)
-            begin(node, {.begun_ms = clock_ms(node), .writes = Writes{1} << writes_++});
+        if (node < holders_ && clock_ms(node) >= at(node).requested_ms + ReadLeases::kRenewMs)
+            request_leases(node);
+        if (rng_.one_in(200) && writes_ < 64) write(node);
+        const bool has_unseen_write = (replicas_[node].copy & ~visible_) != 0;
         if (has_lease(node)) {
             has_stale_read_ |= (visible_ & ~replicas_[node].copy) != 0;
-            if ((replicas_[node].copy & ~visible_) != 0) {  // the worst moment to fall silent
+            if (has_unseen_write) {  // the worst moment to fall silent
                 stall(node, (node + 1) % kNodes);
                 stall(node, (node + 2) % kNodes);
             }
             visible_ |= replicas_[node].copy;
             ++leased_reads_;
-        } else if (rng_.one_in(read_odds_ * read_odds_)) {
+        } else if (rng_.one_in(has_unseen_write && delays_writes_ ? read_odds_ : read_odds_ * read_odds_)) {
             begin(node, {.begun_ms = clock_ms(node), .must_read = visible_});
         }
         auto& operations = at(node).operations;
@@ -261,7 +279,8 @@ class LeaseModel {
     Rng rng_;
     const LeaseRule left_out_;
     uint64_t read_odds_ = 0;
-    bool restarts_ = false;
+    size_t holders_ = 0;  // the first nodes; the others request no leases
+    bool restarts_ = false, delays_writes_ = false;
     std::array<Replica, kNodes> replicas_;
     std::array<std::array<Link, kNodes>, kNodes> links_;
     std::multimap<int64_t, std::function<void()>> network_;

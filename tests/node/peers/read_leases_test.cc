@@ -57,6 +57,7 @@ class LeaseHolding : public LeaseFixture {
     void acquire() {
         ASSERT_FALSE(is_served_alone("GET " + there_));
         renew();
+        renew();
         ASSERT_FALSE(is_served_alone("GET " + there_)) << "the copy isn't verified";
         verify_all();
         ASSERT_TRUE(is_served_alone("GET " + there_));
@@ -81,10 +82,25 @@ TEST_F(LeaseHolding, ServesReadsOfAnyKeysUntilOneGrantIsTooOld) {
 
 TEST_F(LeaseHolding, NeedsAllThreadsOfAPeer) {
     acquire();
-    const int64_t requested_ms = clock.monotonic_ns() / 1'000'000;
-    feed(*link_of(kC, false), frame_of(LeaseGrant{requested_ms, 0, 2}));
+    const auto grant_by_thread = [this](uint16_t thread) {
+        feed(*link_of(kC, false), frame_of(LeaseGrant{clock.monotonic_ns() / 1'000'000, thread, 2}));
+    };
+    grant_by_thread(0);
+    grant_by_thread(1);
+    renew({kB});
+    grant_by_thread(0);
     EXPECT_FALSE(is_served_alone("GET " + there_));
-    feed(*link_of(kC, false), frame_of(LeaseGrant{requested_ms, 1, 2}));
+    grant_by_thread(1);
+    EXPECT_TRUE(is_served_alone("GET " + there_));
+}
+
+// B may have begun a write after its last grant, and C may have shown that write without asking this node.
+TEST_F(LeaseHolding, ALeaseThatHasLapsedCountsOnlyWithLaterGrantsOfAll) {
+    acquire();
+    for (int i = 0; i < 3; ++i) renew({kB});
+    renew({kC});
+    EXPECT_FALSE(is_served_alone("GET " + there_));
+    renew();
     EXPECT_TRUE(is_served_alone("GET " + there_));
 }
 
@@ -147,6 +163,7 @@ TEST_F(LeaseHolding, AStepOfTheWallClockVoidsThem) {
     acquire();
     clock.jump_wall_us(30'000);
     EXPECT_FALSE(is_served_alone("GET " + there_));
+    renew();
     renew();
     EXPECT_TRUE(is_served_alone("GET " + there_));
 }
