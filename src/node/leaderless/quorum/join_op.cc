@@ -439,6 +439,12 @@ void JoinOp::repair(Answer& answer, const Cells& mine) {
     ClusterCounters::add(peers_.cluster.counters.read_repairs);
     answer.repairing = answer.waiting =
         changes.empty() ? reconcile(answer) : peers_.links.send(answer.node, MergeMessage{number, MergeReason::repair, changes});
+    if (peers_.links.dialled(answer.node) == nullptr) note_lost_repair();
+}
+
+/// The command's reply then waits for another comparison of digests.
+void JoinOp::note_lost_repair() {
+    if (ClientCore* const client = client_->client()) client->cluster.attempt.repair_was_lost = true;
 }
 
 /// False when it isn't waited for.
@@ -472,7 +478,7 @@ bool JoinOp::on_peer_lost(NodeId peer) {
     Answer* answer = answer_of(peer);
     if (answer == nullptr || !answer->waiting) return false;
     if (phase_ == Phase::repairing) {
-        if (ClientCore* const client = client_->client()) client->cluster.attempt.repair_was_lost |= answer->repairing;
+        if (answer->repairing) note_lost_repair();
         return answer->repairing && repaired(*answer);
     }
     return on_read_reply(peer, {number, BusStatus::refused, 0, {}});

@@ -102,6 +102,7 @@ class JoinOp final : public BusOp {
     void repair(Answer& answer, const Cells& mine);
     bool reconcile(Answer& answer);
     bool repaired(Answer& answer);
+    void note_lost_repair();
 
     PeerLayer& peers_;
     Reconciler& reconciler_;

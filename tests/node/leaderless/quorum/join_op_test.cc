@@ -117,6 +117,21 @@ TEST_F(Joins, AfterALostRepairAMajorityMustHaveWhatWasRead) {
     EXPECT_EQ(client_->take(), "$3\r\nnew\r\n");
 }
 
+TEST_F(Joins, ARepairWithoutALinkCountsAsLost) {
+    begin();
+    ASSERT_TRUE(config->set({{"read-consistency", "all"}}));
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    const uint64_t op = read_to(kB).op();
+    const std::string cell = cell_of("new", 99, stamp_now());
+    answer_with(kC, op, "");
+    unlink(kC);
+    answer_with(kB, op, change_of(key_, cell));
+    EXPECT_EQ(client_->take(), "");
+    const uint64_t digest = cell_digest(cell);
+    answer(kB, ReadReply{read_to(kB).op(), BusStatus::done, combined_digest({&digest, 1}), {}});
+    EXPECT_EQ(client_->take(), "$3\r\nnew\r\n");
+}
+
 TEST_F(Joins, AReadBelowItsLevelIsRefusedAndAWriteGoesOn) {
     begin();
     EXPECT_EQ((*client_)("GET " + key_), "");
