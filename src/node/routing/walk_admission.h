@@ -13,8 +13,8 @@ namespace torc {
 /// to 10 s for replicas that are catching up.
 Routed admit_walks(PeerLayer& peers, const RouteInput& in);
 
-/// The same for a part of another node's walk. Its sender took this node's copy of `shards` for in sync, but
-/// this node may have restarted or been paused since. The part waits for as long as its sender does.
+/// Returns Routed::here if this node may run a walk that another node has forwarded for `shards`. After a
+/// restart or a pause, the walk waits until those shards are in sync, for up to `cluster-request-timeout`.
 Routed admit_forwarded_walk(PeerLayer& peers, const RouteInput& in, const ShardSet& shards);
 
 /// True if the walk covers only this node's share of the keys, and so runs here.

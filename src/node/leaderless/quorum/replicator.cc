@@ -174,7 +174,8 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
     const auto seen = deltas ? std::optional(versions_seen_by_deltas(run.changes)) : std::nullopt;
     const std::string& patched = run.patched_changes;
     const bool patches = !patched.empty() && !deltas && sends_patches(state, shard, plan);
-    // A batch has one message for all replicas. Each that can read `seen` must get it (invariant 2).
+    // A batch sends all replicas the same message. An older release can't read `seen`, but the other
+    // replicas need it to detect a race (invariant 2).
     const bool may_batch = !seen || WriteGroup::all_speak(peers_, plan, MergeMessage::kRacesSince);
     const size_t bytes = (patches ? patched : run.changes).size();
     if (WriteGroup* const batch = may_batch ? batches_.for_write(plan, terms, bytes) : nullptr) {
