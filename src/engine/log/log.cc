@@ -370,7 +370,7 @@ Result<Lsn> Log::roll() {
     // flush() goes by LSNs, and so may return while another thread is writing a sync mark.
     const auto lacks_bytes = [&] {
         const std::lock_guard guard(core_->lock);
-        return closed != nullptr && closed->written < closed->appended;
+        return closed != nullptr && closed->has_unwritten_bytes();
     };
     while (!flush() || lacks_bytes()) {
         if (state() != State::ok) return fail(ErrorKind::io, state_message());
@@ -589,7 +589,7 @@ bool Log::background_step() {
     {
         const std::lock_guard lock(core.lock);
         oldest = core.unsealed.front();
-        if (!oldest->closed || oldest->written < oldest->appended) return false;
+        if (!oldest->closed || oldest->has_unwritten_bytes()) return false;
     }
     {
         const std::lock_guard lock(core.sync_mutex);

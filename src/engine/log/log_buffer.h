@@ -38,6 +38,8 @@ struct LogSegment {
     Lsn written_lsn = 0;   // of the last frame that is wholly written
     bool suspect = false;  // a write or sync of the file failed: it's to be replaced
     bool closed = false;   // nothing is appended any more
+
+    bool has_unwritten_bytes() const { return written < appended; }
 };
 
 class LogBuffer {
