@@ -187,6 +187,10 @@ bool JoinOp::on_tick(int64_t) {
         const int64_t waited_ms = (peers_.clock.now_ns() - born_ns_) / 1'000'000;
         return waited_ms >= peers_.clock.request_timeout_ms() / 4 && ask_replicas();
     }
+    if (phase_ == Phase::repairing) {
+        if (peers_.clock.now_ms() - repairing_since_ms_ >= WriteOp::kSilenceMs) repair_unread_replicas();
+        return finish_if_repaired();
+    }
     if (phase_ == Phase::reading) {
         add_next_owners();
         ask();
@@ -411,15 +415,55 @@ bool JoinOp::fetch_behind_heads(const Cells& mine) {
 
 void JoinOp::repair(const Cells& mine) {
     phase_ = Phase::repairing;
+    repairing_since_ms_ = peers_.clock.now_ms();
     if (ClientCore* const client = client_->client()) {
         ClusterClient::Attempt& attempt = client->cluster.attempt;
         attempt.repaired_keys = static_cast<uint32_t>(keys_.size());
         attempt.repaired_digest = 0;
         for (const std::string& key : keys_) attempt.repaired_digest += cell_digest(cell_in(mine, key));
     }
-    for (Answer& answer : answers_)
-        if (quorum_.counted(answer.place)) repair(answer, mine);
-    if (std::ranges::none_of(answers_, &Answer::repairing) && finish(met())) peers_.ops.remove(number);
+    bool has_stale_replica = false;
+    for (Answer& answer : answers_) {
+        if (!quorum_.counted(answer.place)) continue;
+        repair(answer, mine);
+        has_stale_replica |= !answer.is_up_to_date;
+    }
+    if (terms_.must && has_stale_replica)
+        for (const auto& [key, cell] : mine) append_change(cells_for_unread_, key, cell);
+    if (finish_if_repaired()) peers_.ops.remove(number);
+}
+
+/// Sends all cells to the replicas that weren't read, in place of one whose repair has failed or is late.
+void JoinOp::repair_unread_replicas() {
+    if (!terms_.must || std::exchange(has_repaired_unread_, true)) return;
+    const Cells mine = cells_by_key(cells_for_unread_);
+    for (Answer& answer : answers_) {
+        const bool is_reachable = plan_->replicas[answer.place].alive && peers_.links.dialled(answer.node) != nullptr;
+        if (is_reachable && !quorum_.counted(answer.place)) repair(answer, mine);
+    }
+}
+
+/// True if so many replicas are up to date that no later quorum read can miss the cells.
+bool JoinOp::quorum_is_up_to_date() const {
+    const Consistency level = terms_.level == Consistency::all ? Consistency::quorum : terms_.level;
+    Quorum holders(*plan_, level, false);
+    if (plan_->self >= 0) holders.count(static_cast<size_t>(plan_->self));
+    for (const Answer& answer : answers_)
+        if (answer.is_up_to_date) holders.count(answer.place);
+    return holders.met() && overlaps_next_quorums(*plan_, level, holders) &&
+           !peers_.grantor.must_wait_for_any(*plan_, holders, answered_ms_);
+}
+
+/// If too many replicas refuse the cells, the read is answered all the same. A cluster with full disks
+/// couldn't otherwise read a key whose last write got -INDOUBT.
+bool JoinOp::finish_if_repaired() {
+    const auto has_failed = [this](const Answer& answer) {
+        return quorum_.counted(answer.place) && !answer.repairing && !answer.is_up_to_date;
+    };
+    if (std::ranges::any_of(answers_, has_failed)) repair_unread_replicas();
+    const bool is_over =
+        std::ranges::none_of(answers_, &Answer::repairing) || (has_repaired_unread_ && quorum_is_up_to_date());
+    return is_over && finish(met());
 }
 
 void JoinOp::repair(Answer& answer, const Cells& mine) {
@@ -435,7 +479,8 @@ void JoinOp::repair(Answer& answer, const Cells& mine) {
             append_change(changes, key, cell);
         }
     }
-    if (changes.empty() && !answer.lacks_more) return;
+    answer.is_up_to_date = changes.empty() && !answer.lacks_more;
+    if (answer.is_up_to_date) return;
     ClusterCounters::add(peers_.cluster.counters.read_repairs);
     answer.repairing = answer.waiting =
         changes.empty() ? reconcile(answer) : peers_.links.send(answer.node, MergeMessage{number, MergeReason::repair, changes});
@@ -454,8 +499,10 @@ bool JoinOp::reconcile(Answer& answer) {
         return false;
     }
     const std::vector<std::string_view> keys(answer.in_pages.begin(), answer.in_pages.end());
-    const auto done = [&peers = peers_, op = number, this, &answer](bool) {
-        peers.ops.step(op, [&](BusOp&) { return answer.repairing && repaired(answer); });
+    const auto done = [&peers = peers_, op = number, this, &answer](bool good) {
+        if (!peers.ops.has(op) || !answer.repairing) return;
+        if (!good && peers.links.dialled(answer.node) == nullptr) note_lost_repair();
+        peers.ops.step(op, [&](BusOp&) { return end_repair(answer, good); });
     };
     return reconciler_.reconcile(answer.node, keys, done);
 }
@@ -465,12 +512,14 @@ bool JoinOp::on_ack(NodeId from, const AckMessage& ack) {
     if (answer == nullptr || !answer->repairing) return false;
     if (ack.status == BusStatus::unlike) answer->in_pages = keys_;  // none of them was joined
     if ((ack.status == BusStatus::unlike || answer->lacks_more) && reconcile(*answer)) return false;
-    return repaired(*answer);
+    if (ack.status == BusStatus::later) note_lost_repair();
+    return end_repair(*answer, ack.status == BusStatus::done && !answer->lacks_more);
 }
 
-bool JoinOp::repaired(Answer& answer) {
+bool JoinOp::end_repair(Answer& answer, bool has_succeeded) {
     answer.repairing = answer.waiting = false;
-    return std::ranges::none_of(answers_, &Answer::repairing) && finish(met());
+    answer.is_up_to_date = has_succeeded;
+    return finish_if_repaired();
 }
 
 bool JoinOp::on_peer_lost(NodeId peer) {
@@ -479,7 +528,7 @@ bool JoinOp::on_peer_lost(NodeId peer) {
     if (answer == nullptr || !answer->waiting) return false;
     if (phase_ == Phase::repairing) {
         if (answer->repairing) note_lost_repair();
-        return answer->repairing && repaired(*answer);
+        return answer->repairing && end_repair(*answer, false);
     }
     return on_read_reply(peer, {number, BusStatus::refused, 0, {}});
 }
@@ -490,7 +539,7 @@ bool JoinOp::delays_handover(int64_t /*since_ns*/) const {
 
 bool JoinOp::on_deadline() {
     // What others answered must be here before a read may count them.
-    return finish(met() && phase_ == Phase::repairing);
+    return finish(met() && phase_ == Phase::repairing && (!terms_.must || quorum_is_up_to_date()));
 }
 
 bool JoinOp::finish(bool met) {

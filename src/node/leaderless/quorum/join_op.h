@@ -65,6 +65,7 @@ class JoinOp final : public BusOp {
         std::string changes;
         std::vector<std::string> in_pages = {};  // keys that it was sent deltas of, or is to be reconciled in
         bool lacks_more = false;                 // than it was sent
+        bool is_up_to_date = false;              // it had the merged cells, or has confirmed its repair
     };
     void find_needed_former_replicas();
     bool overlaps_former_quorums(const Quorum& answered) const;
@@ -101,7 +102,10 @@ class JoinOp final : public BusOp {
     void repair(const Cells& mine);
     void repair(Answer& answer, const Cells& mine);
     bool reconcile(Answer& answer);
-    bool repaired(Answer& answer);
+    bool end_repair(Answer& answer, bool has_succeeded);
+    void repair_unread_replicas();
+    bool quorum_is_up_to_date() const;
+    bool finish_if_repaired();
     void note_lost_repair();
 
     PeerLayer& peers_;
@@ -124,6 +128,9 @@ class JoinOp final : public BusOp {
     NodeId newer_replica_ = 0;
     unsigned fetching_ = 0;
     bool fetch_failed_ = false, lacks_heavy_ = false;
+    int64_t repairing_since_ms_ = 0;  // monotonic
+    std::string cells_for_unread_;    // the merged cells, as changes
+    bool has_repaired_unread_ = false;
 };
 
 }  // namespace torc

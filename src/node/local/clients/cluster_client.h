@@ -147,7 +147,7 @@ struct ClusterClient {
     struct Attempt {
         bool joined = false;               // they have answered, and what they had is here
         bool join_failed = false;          // too few have
-        bool repair_was_lost = false;      // the link to one of them broke before it confirmed its read repair
+        bool repair_was_lost = false;      // one of them missed its read repair: it was overloaded, or the link broke
         uint32_t repaired_keys = 0;        // read repair has brought so many cells to them,
         uint64_t repaired_digest = 0;      // with this sum of digests
         bool join_met_disk_fault = false;  // this node's disk kept it from merging their answers

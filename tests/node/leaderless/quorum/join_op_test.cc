@@ -132,6 +132,65 @@ TEST_F(Joins, ARepairWithoutALinkCountsAsLost) {
     EXPECT_EQ(client_->take(), "$3\r\nnew\r\n");
 }
 
+/// Only this node has the key's value. B has answered a read of it without, and C hasn't answered.
+class FailedRepairs : public Joins {
+  protected:
+    void SetUp() override {
+        begin();
+        EXPECT_EQ((*client_)("TORC.WITH W one SET " + key_ + " new"), "");
+        answer_with(kB, read_to(kB).op(), "");
+        EXPECT_EQ(client_->take(), "+OK\r\n");
+        pass_ms(10);
+        for (const NodeId id : {kB, kC}) (void)sent_to(id);
+
+        EXPECT_EQ((*client_)("GET " + key_), "");
+        op_ = read_to(kB).op();
+        answer_with(kB, op_, "");
+        EXPECT_THAT(sent_to(kB, BusKind::merge), SizeIs(1));
+        EXPECT_THAT(sent_to(kC, BusKind::merge), IsEmpty());
+    }
+    void expect_reply_once_c_has_confirmed() {
+        EXPECT_EQ(client_->take(), "");
+        const std::vector<Sent> repairs = sent_to(kC, BusKind::merge);
+        ASSERT_THAT(repairs, SizeIs(1));
+        EXPECT_THAT(decode_merge(repairs[0].body)->changes, ::testing::HasSubstr("new"));
+        ack(kC, op_);
+        EXPECT_EQ(client_->take(), "$3\r\nnew\r\n");
+    }
+
+    uint64_t op_ = 0;
+};
+
+TEST_F(FailedRepairs, AnotherReplicaTakesWhatOneRefuses) {
+    ack(kB, op_, BusStatus::refused);
+    expect_reply_once_c_has_confirmed();
+}
+
+TEST_F(FailedRepairs, AnotherReplicaTakesThePlaceOfASilentOne) {
+    pass_ms(300);
+    expect_reply_once_c_has_confirmed();
+}
+
+TEST_F(FailedRepairs, TheReadIsAnsweredIfAllRefuse) {
+    ack(kB, op_, BusStatus::refused);
+    ack(kC, op_, BusStatus::refused);
+    EXPECT_EQ(client_->take(), "$3\r\nnew\r\n");
+}
+
+TEST_F(FailedRepairs, TheReadFailsIfAllAreSilent) {
+    pass_ms(5100);
+    EXPECT_THAT(client_->take(), StartsWith("-NOREPLICAS"));
+}
+
+TEST_F(FailedRepairs, AnOverloadedReplicaIsComparedAgain) {
+    alive(kC, Liveness::down);
+    publish();
+    unlink(kC);
+    ack(kB, op_, BusStatus::later);
+    EXPECT_EQ(client_->take(), "");
+    EXPECT_FALSE(decode_read(read_to(kB).body)->cells);
+}
+
 TEST_F(Joins, AReadBelowItsLevelIsRefusedAndAWriteGoesOn) {
     begin();
     EXPECT_EQ((*client_)("GET " + key_), "");
