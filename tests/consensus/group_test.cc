@@ -143,6 +143,24 @@ TEST_F(GroupTest, AVoteWaitsForARunningCommand) {
 
 // ---- handover
 
+// Its backlog lacks the receipts of the commands that are in flight.
+TEST_F(GroupTest, ThePreferredOwnerIsNotElectedJustAfterAStateTransfer) {
+    write(kA);  // no other node gets it
+    cluster().isolate(kA);
+    ASSERT_TRUE(comes_to_serve(kB));
+    const Position last = commit(kB);
+    const unsigned transfers = node(kA).transfers;
+    cluster().heal();
+    ASSERT_TRUE(comes_to_hold(kA, last));
+    ASSERT_EQ(node(kA).transfers, transfers + 1);
+    cluster().run(100);
+
+    cluster().set_ring({kA, kB, kC});
+    cluster().run(300);
+    EXPECT_EQ(cluster().leader(), kB);
+    EXPECT_TRUE(comes_to_serve(kA));
+}
+
 TEST_F(GroupTest, ThePreferredOwnerTakesOverAfterASecondInSync) {
     cluster().crash(kA);
     ASSERT_TRUE(comes_to_serve(kB));

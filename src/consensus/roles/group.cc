@@ -17,8 +17,9 @@ namespace {
 
 /// Longer than an origin resends a command, so that its receipt is still there.
 constexpr int64_t kBacklogAgeMs = 15'000;
-/// Longer than the others take to elect a new leader, if the restarted node was theirs.
-constexpr int64_t kRanksLowAfterRestartMs = 1000;
+/// A node ranks low for this long after it has lost its backlog. The commands that were in flight are usually
+/// answered by then, even if the others have to elect a new leader first.
+constexpr int64_t kRanksLowMs = 1000;
 
 }  // namespace
 
@@ -233,6 +234,7 @@ void Group::sealed(const Position& position) {
     if (copy.transfer == LocalCopy::Transfer::none) impl_->roles.resign();
     copy.transfer = LocalCopy::Transfer::sealed;
     copy.move_to(position);
+    impl_->state.ranks_low_until_ms = INT64_MAX;  // on_tick() sets the time once the transfer has ended
     if (position.term.epoch < impl_->since_epoch) impl_->discard_copy(LocalCopy::Discard::outdated);
 }
 
@@ -258,7 +260,7 @@ void Group::set_members(const GroupMembers& members, GroupHost& host, int64_t no
     if (members.epoch == state.quorum.epoch()) return;
     if (!std::exchange(impl_->has_had_members, true) && state.stored.term != Term{}) {
         state.no_vote_before_ms = now_ms + kLeaseMs;  // the node's previous process may have granted a lease
-        state.ranks_low_until_ms = now_ms + kRanksLowAfterRestartMs;
+        state.ranks_low_until_ms = now_ms + kRanksLowMs;
     }
     state.quorum = consensus::GroupQuorum(members.epoch != 0 ? members : GroupMembers{});
     impl_->roles.begin_epoch();
@@ -304,6 +306,8 @@ bool Group::waits_for_log() const {
 
 void Group::on_tick(const BacklogLimits& limits, GroupHost& host, int64_t now_ms) {
     consensus::GroupState& state = impl_->state;
+    if (state.copy.transfer == LocalCopy::Transfer::none)
+        state.ranks_low_until_ms = std::min(state.ranks_low_until_ms, now_ms + kRanksLowMs);
     impl_->roles.on_tick(Outlet(state, host, now_ms));
     flush(impl_->durable, host, now_ms);
     const consensus::LeaderRole* const leader = impl_->roles.leader();

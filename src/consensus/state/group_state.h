@@ -41,7 +41,7 @@ struct GroupState {
     uint64_t committed = 0;
     Term committed_term;  // of the leader that named `committed`
     bool may_lead = true;
-    int64_t ranks_low_until_ms = INT64_MIN;  // a restart has emptied the backlog, which has the receipts
+    int64_t ranks_low_until_ms = INT64_MIN;  // a restart or a state transfer has taken the receipts
     int64_t no_vote_before_ms = INT64_MIN;   // a leader may hold a lease until then, under any ring
 };
 
