@@ -124,7 +124,8 @@ class Short(RestoreCase):
         self.assertEqual(os.listdir(self.scratch), [])
 
     def test_keys_whose_changes_are_logged_as_deltas(self):
-        source = self.cluster("source", 2, *RETAINING).nodes[0]
+        # With small segments, these writes may start a checkpoint, which would log the keys whole.
+        source = self.cluster("source", 2, *RETAINING, "--segment-size", "16mb").nodes[0]
         self.run_all(source, [("ZADD", f"limit:{n % 10}", n, f"request-{n:08}") for n in range(700)])
         self.assertEqual(source.field("dirty_pages"), "10")
         self.backup(source)
