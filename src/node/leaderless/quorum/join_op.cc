@@ -40,6 +40,10 @@ uint64_t bytes_of_words(const std::vector<std::string>& words) {
     return bytes;
 }
 
+std::vector<std::string_view> views_of(const std::vector<std::string>& keys) {
+    return {keys.begin(), keys.end()};
+}
+
 bool covers_cell(std::string_view own, std::string_view other) {
     const auto view = CellView::parse(other);
     if (own.empty() || !view || !view->is_sound()) return false;
@@ -188,6 +192,8 @@ bool JoinOp::on_tick(int64_t) {
         return waited_ms >= peers_.clock.request_timeout_ms() / 4 && ask_replicas();
     }
     if (phase_ == Phase::repairing) {
+        for (Answer& answer : answers_)
+            if (std::exchange(answer.must_reconcile_again, false)) reconcile(answer);
         if (peers_.clock.now_ms() - repairing_since_ms_ >= WriteOp::kSilenceMs) repair_unread_replicas();
         return finish_if_repaired();
     }
@@ -422,13 +428,14 @@ void JoinOp::repair(const Cells& mine) {
         attempt.repaired_digest = 0;
         for (const std::string& key : keys_) attempt.repaired_digest += cell_digest(cell_in(mine, key));
     }
-    bool has_stale_replica = false;
+    bool has_stale_replica = false, has_unread_replica = false;
     for (Answer& answer : answers_) {
+        has_unread_replica |= !quorum_.counted(answer.place);
         if (!quorum_.counted(answer.place)) continue;
         repair(answer, mine);
         has_stale_replica |= !answer.is_up_to_date;
     }
-    if (terms_.must && has_stale_replica)
+    if (terms_.must && has_stale_replica && has_unread_replica)
         for (const auto& [key, cell] : mine) append_change(cells_for_unread_, key, cell);
     if (finish_if_repaired()) peers_.ops.remove(number);
 }
@@ -482,44 +489,57 @@ void JoinOp::repair(Answer& answer, const Cells& mine) {
     answer.is_up_to_date = changes.empty() && !answer.lacks_more;
     if (answer.is_up_to_date) return;
     ClusterCounters::add(peers_.cluster.counters.read_repairs);
-    answer.repairing = answer.waiting =
-        changes.empty() ? reconcile(answer) : peers_.links.send(answer.node, MergeMessage{number, MergeReason::repair, changes});
-    if (peers_.links.dialled(answer.node) == nullptr) note_lost_repair();
+    answer.repairing = answer.waiting = true;
+    if (changes.empty()) return reconcile(answer);
+    if (!peers_.links.send(answer.node, MergeMessage{number, MergeReason::repair, changes}))
+        end_repair(answer, RepairResult::unconfirmed);
 }
 
-/// The command's reply then waits for another comparison of digests.
-void JoinOp::note_lost_repair() {
-    if (ClientCore* const client = client_->client()) client->cluster.attempt.repair_was_lost = true;
-}
-
-/// False when it isn't waited for.
-bool JoinOp::reconcile(Answer& answer) {
+void JoinOp::reconcile(Answer& answer) {
     if (!terms_.must) {  // it may take long, and a write has its own quorum
         for (const std::string& key : answer.in_pages) reconciler_.want(answer.node, key);
-        return false;
+        return end_repair(answer, RepairResult::unconfirmed);
     }
-    const std::vector<std::string_view> keys(answer.in_pages.begin(), answer.in_pages.end());
     const auto done = [&peers = peers_, op = number, this, &answer](bool good) {
-        if (!peers.ops.has(op) || !answer.repairing) return;
-        if (!good && peers.links.dialled(answer.node) == nullptr) note_lost_repair();
-        peers.ops.step(op, [&](BusOp&) { return end_repair(answer, good); });
+        peers.ops.step(op, [&](BusOp&) {
+            if (!answer.repairing) return false;
+            on_reconciled(answer, good);
+            return finish_if_repaired();
+        });
     };
-    return reconciler_.reconcile(answer.node, keys, done);
+    if (!reconciler_.reconcile(answer.node, views_of(answer.in_pages), done)) on_reconciled(answer, false);
+}
+
+/// A reachable replica that hasn't refused is tried again until the deadline.
+void JoinOp::on_reconciled(Answer& answer, bool good) {
+    if (good) return end_repair(answer, RepairResult::confirmed);
+    if (peers_.links.dialled(answer.node) == nullptr || reconciler_.is_refused(answer.node, views_of(answer.in_pages)))
+        return end_repair(answer, RepairResult::unconfirmed);
+    answer.must_reconcile_again = true;
 }
 
 bool JoinOp::on_ack(NodeId from, const AckMessage& ack) {
     Answer* answer = answer_of(from);
     if (answer == nullptr || !answer->repairing) return false;
     if (ack.status == BusStatus::unlike) answer->in_pages = keys_;  // none of them was joined
-    if ((ack.status == BusStatus::unlike || answer->lacks_more) && reconcile(*answer)) return false;
-    if (ack.status == BusStatus::later) note_lost_repair();
-    return end_repair(*answer, ack.status == BusStatus::done && !answer->lacks_more);
+    if (ack.status == BusStatus::unlike || answer->lacks_more)
+        reconcile(*answer);
+    else if (ack.status == BusStatus::done)
+        end_repair(*answer, RepairResult::confirmed);
+    else
+        end_repair(*answer, ack.status == BusStatus::later ? RepairResult::lost : RepairResult::unconfirmed);
+    return finish_if_repaired();
 }
 
-bool JoinOp::end_repair(Answer& answer, bool has_succeeded) {
-    answer.repairing = answer.waiting = false;
-    answer.is_up_to_date = has_succeeded;
-    return finish_if_repaired();
+/// After a lost repair, the command's reply waits for another comparison of digests. An unconfirmed repair counts as
+/// lost if there is no link.
+void JoinOp::end_repair(Answer& answer, RepairResult result) {
+    answer.repairing = answer.waiting = answer.must_reconcile_again = false;
+    answer.is_up_to_date = result == RepairResult::confirmed;
+    ClientCore* const client = client_->client();
+    if (client == nullptr || answer.is_up_to_date) return;
+    if (result == RepairResult::lost || peers_.links.dialled(answer.node) == nullptr)
+        client->cluster.attempt.repair_was_lost = true;
 }
 
 bool JoinOp::on_peer_lost(NodeId peer) {
@@ -527,8 +547,9 @@ bool JoinOp::on_peer_lost(NodeId peer) {
     Answer* answer = answer_of(peer);
     if (answer == nullptr || !answer->waiting) return false;
     if (phase_ == Phase::repairing) {
-        if (answer->repairing) note_lost_repair();
-        return answer->repairing && end_repair(*answer, false);
+        if (!answer->repairing) return false;
+        end_repair(*answer, RepairResult::lost);
+        return finish_if_repaired();
     }
     return on_read_reply(peer, {number, BusStatus::refused, 0, {}});
 }

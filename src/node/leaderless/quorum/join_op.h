@@ -57,6 +57,8 @@ class JoinOp final : public BusOp {
 
   private:
     enum class Phase : uint8_t { collecting, reading, merging, repairing, over };
+    /// A repair is lost if the link broke or the replica was overloaded, so that another attempt may succeed.
+    enum class RepairResult : uint8_t { confirmed, unconfirmed, lost };
     struct Answer {
         NodeId node = 0;
         size_t place = 0;
@@ -66,6 +68,7 @@ class JoinOp final : public BusOp {
         std::vector<std::string> in_pages = {};  // keys that it was sent deltas of, or is to be reconciled in
         bool lacks_more = false;                 // than it was sent
         bool is_up_to_date = false;              // it had the merged cells, or has confirmed its repair
+        bool must_reconcile_again = false;       // at the next tick
     };
     void find_needed_former_replicas();
     bool overlaps_former_quorums(const Quorum& answered) const;
@@ -101,12 +104,12 @@ class JoinOp final : public BusOp {
     bool fetch_behind_heads(const Cells& mine);
     void repair(const Cells& mine);
     void repair(Answer& answer, const Cells& mine);
-    bool reconcile(Answer& answer);
-    bool end_repair(Answer& answer, bool has_succeeded);
+    void reconcile(Answer& answer);
+    void on_reconciled(Answer& answer, bool good);
+    void end_repair(Answer& answer, RepairResult result);
     void repair_unread_replicas();
     bool quorum_is_up_to_date() const;
     bool finish_if_repaired();
-    void note_lost_repair();
 
     PeerLayer& peers_;
     Reconciler& reconciler_;

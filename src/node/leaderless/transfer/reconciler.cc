@@ -1,5 +1,6 @@
 #include "node/leaderless/transfer/reconciler.h"
 
+#include <algorithm>
 #include <memory>
 #include <vector>
 
@@ -41,10 +42,11 @@ class Reconciler::Op final : public BusOp {
     }
     void wait(Done done) { (std::exchange(is_new_, false) ? served_ : waiting_).push_back(std::move(done)); }
     bool has_failed() const { return phase_ == Phase::resting; }
+    bool was_refused() const { return was_refused_; }
 
     bool on_read_reply(NodeId from, const ReadReply& reply) override {
         if (from != peer_ || (phase_ != Phase::asking && phase_ != Phase::pulling)) return false;
-        if (reply.status != BusStatus::done) return fail();
+        if (reply.status != BusStatus::done) return fail_for(reply.status);
         if (phase_ == Phase::pulling) return join(reply.changes);
         theirs_ = first_cell(reply.changes);
         if (!theirs_.empty() && !CellView::parse(theirs_)) return fail();
@@ -54,7 +56,7 @@ class Reconciler::Op final : public BusOp {
     bool on_ack(NodeId from, const AckMessage& ack) override {
         if (from != peer_ || phase_ != Phase::pushing) return false;
         if (ack.status == BusStatus::done) return succeed();
-        return ack.status == BusStatus::unlike && !claim_ ? push_whole() : fail();
+        return ack.status == BusStatus::unlike && !claim_ ? push_whole() : fail_for(ack.status);
     }
     bool on_peer_lost(NodeId peer) override { return peer == peer_ && !has_failed() && fail(); }
     bool on_tick(int64_t now_ms) override {
@@ -122,7 +124,7 @@ class Reconciler::Op final : public BusOp {
         return is_unlike(reply) && digest_ != 0 ? pull(0) : joined(!reply.starts_with('-'));
     }
     bool joined(bool good) {
-        if (!good) return fail();
+        if (!good) return peers_.local.log_refuses_data() ? fail_for(BusStatus::refused) : fail();
         return both_lack_ ? push_whole() : succeed();
     }
 
@@ -156,6 +158,10 @@ class Reconciler::Op final : public BusOp {
         begin();
         return false;
     }
+    bool fail_for(BusStatus status) {
+        was_refused_ = status == BusStatus::refused;
+        return fail();
+    }
     bool fail() {
         claim_.release();
         phase_ = Phase::resting;
@@ -175,12 +181,17 @@ class Reconciler::Op final : public BusOp {
     std::string theirs_;
     uint64_t digest_ = 0;
     bool both_lack_ = false;
+    bool was_refused_ = false;
     CellTransfers::Claim claim_;
 };
 
+bool Reconciler::is_possible(NodeId peer, std::string_view key) const {
+    return peers_.links.version_of(peer) >= ReadMessage::kMissingSince &&
+           !is_linearizable_cell(peers_.plans.ring(), key);
+}
+
 Reconciler::Op* Reconciler::op_for(NodeId peer, std::string_view key) {
-    if (peers_.links.version_of(peer) < ReadMessage::kMissingSince) return nullptr;
-    if (is_linearizable_cell(peers_.plans.ring(), key)) return nullptr;
+    if (!is_possible(peer, key)) return nullptr;
     Op*& op = running_[{peer, std::string(key)}];
     if (op == nullptr) {
         op = &peers_.ops.add(std::make_unique<Op>(*this, peer, key), kReconcileMs);
@@ -205,6 +216,13 @@ bool Reconciler::reconcile(NodeId peer, std::span<const std::string_view> keys, 
         });
     }
     return true;
+}
+
+bool Reconciler::is_refused(NodeId peer, std::span<const std::string_view> keys) const {
+    return std::ranges::any_of(keys, [&](std::string_view key) {
+        const auto found = running_.find({peer, std::string(key)});
+        return !is_possible(peer, key) || (found != running_.end() && found->second->was_refused());
+    });
 }
 
 void Reconciler::want(NodeId peer, std::string_view key) {

@@ -30,11 +30,15 @@ class Reconciler {
     /// Calls `done` once, later. Returns false instead if there is no link to the peer, or one of the keys
     /// has failed within the last second.
     bool reconcile(NodeId peer, std::span<const std::string_view> keys, Done done);
+    /// After a failure: true if trying again soon is of no use, because a side has refused one of the keys
+    /// within the last second, or the key can't be reconciled with this peer at all.
+    bool is_refused(NodeId peer, std::span<const std::string_view> keys) const;
     /// Begins a round without a callback, unless one is running.
     void want(NodeId peer, std::string_view key);
 
   private:
     class Op;
+    bool is_possible(NodeId peer, std::string_view key) const;
     /// Returns null if no round can begin.
     Op* op_for(NodeId peer, std::string_view key);
 

@@ -4,6 +4,7 @@
 
 #include "keyspace/cells/internal_commands.h"
 #include "tests/node/cluster_fixture.h"
+#include "tests/repl/paged_fixture.h"
 
 namespace torc {
 namespace {
@@ -189,6 +190,67 @@ TEST_F(FailedRepairs, AnOverloadedReplicaIsComparedAgain) {
     ack(kB, op_, BusStatus::later);
     EXPECT_EQ(client_->take(), "");
     EXPECT_FALSE(decode_read(read_to(kB).body)->cells);
+}
+
+/// Only this node has a list in pages. C is down, and B has answered a read of the list without it.
+class FailedRepairsOfPagedCells : public Joins {
+  protected:
+    void SetUp() override {
+        begin();
+        const auto push = [](std::string_view record, PageSet* pages) {
+            ListValue list(record, pages);
+            list.push_back(std::string(600, 'x'));
+            return std::string(list.bytes());
+        };
+        std::string first;
+        write_record(first, {}, {99, stamp_now()}, ValueType::list, push({}, nullptr), kNoExpiry);
+        write_from_c(first);
+        paged_test::PagedCopy writer(first);
+        for (Stamp i = 2; i <= 40; ++i) write_from_c(writer.write({99, stamp_now() + i}, push));
+        alive(kC, Liveness::down);
+        publish();
+        unlink(kC);
+
+        EXPECT_EQ((*client_)("LLEN " + key_), "");
+        answer_with(kB, read_to(kB).op(), "");
+    }
+    void write_from_c(const std::string& cell) {
+        std::string frame;
+        append_frame_head(frame, {ring.cluster_id, ring.epoch});
+        append_message(frame, MergeMessage{0, MergeReason::write, change_of(key_, cell)});
+        feed(*link_of(kC, false), frame);
+    }
+    /// B tells the reconciler that it lacks the key, and answers the cell that it is then sent with `status`.
+    void reconcile_with_b(BusStatus status) {
+        answer_with(kB, read_to(kB).op(), "");
+        const std::vector<Sent> pushes = sent_to(kB, BusKind::merge);
+        ASSERT_THAT(pushes, SizeIs(1));
+        ack(kB, pushes[0].op(), status);
+    }
+};
+
+TEST_F(FailedRepairsOfPagedCells, TheReadWaitsForAnOverloadedReplica) {
+    reconcile_with_b(BusStatus::later);
+    EXPECT_EQ(client_->take(), "");
+    pass_ms(1100);  // the reconciler pauses for a second
+    pass_ms(100);
+    EXPECT_EQ(client_->take(), "");
+    reconcile_with_b(BusStatus::done);
+    EXPECT_EQ(client_->take(), ":40\r\n");
+}
+
+TEST_F(FailedRepairsOfPagedCells, TheReadFailsIfNoRepairIsConfirmedInTime) {
+    reconcile_with_b(BusStatus::later);
+    pass_ms(5100);
+    EXPECT_THAT(client_->take(), StartsWith("-NOREPLICAS"));
+}
+
+TEST_F(FailedRepairsOfPagedCells, ReadsAreAnsweredAfterARefusal) {
+    reconcile_with_b(BusStatus::refused);
+    EXPECT_EQ(client_->take(), ":40\r\n");
+    EXPECT_EQ((*client_)("LLEN " + key_), "");
+    answer_with(kB, read_to(kB).op(), "");
+    EXPECT_EQ(client_->take(), ":40\r\n");
 }
 
 TEST_F(Joins, AReadBelowItsLevelIsRefusedAndAWriteGoesOn) {
