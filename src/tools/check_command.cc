@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/range/join.hpp>
 
 #include "base/random/secure_random.h"
 #include "engine/check/directory_check.h"
@@ -8,6 +9,7 @@
 #include "engine/check/directory_repair.h"
 #include "tools/command.h"
 #include "tools/progress_bar.h"
+#include "tools/state_files.h"
 
 namespace torc {
 
@@ -18,12 +20,16 @@ Result<CheckReport> check_with_bar(const DirectoryFiles& files) {
     return check_directory(posix_disk(), files, [&](double part) { bar.show(part); });
 }
 
-void print(const CheckReport& report) {
-    for (const auto& finding : report.findings)
+/// Returns the exit code.
+int print(const CheckReport& report, const std::vector<CheckFinding>& of_state_files) {
+    for (const auto& finding : boost::join(report.findings, of_state_files))
         fmt::print("{}: {}\n", finding.damage ? "DAMAGE" : "note", finding.text);
+    const uint64_t damages =
+        report.damages + static_cast<uint64_t>(std::ranges::count_if(of_state_files, &CheckFinding::damage));
     const std::string tables = report.tables == 0 ? "" : fmt::format("{} tables, ", report.tables);
     fmt::print("{} segments, {}{} records, {} bytes: {}\n", report.segments, tables, report.records, report.bytes,
-               report.clean() ? "all good" : fmt::format("{} damages", report.damages));
+               damages == 0 ? "all good" : fmt::format("{} damages", damages));
+    return damages == 0 ? 0 : kExitDamaged;
 }
 
 }  // namespace
@@ -38,8 +44,9 @@ int run_check(const std::vector<std::string>& arguments) {
     if (!files) return report_failure("check", files.error());
     const auto report = check_with_bar(*files);
     if (!report) return report_failure("check", report.error());
-    print(*report);
-    if (report->clean()) return 0;
+    const std::vector<CheckFinding> of_state_files = check_state_files(posix_disk(), parsed->directory);
+    const int exit_code = print(*report, of_state_files);
+    if (report->clean()) return exit_code;
     if (!repair) {
         fmt::print("`torc check --repair {}` keeps every good record and sets the damaged files aside.\n",
                    parsed->directory);
@@ -58,8 +65,7 @@ int run_check(const std::vector<std::string>& arguments) {
     if (!files_now) return report_failure("check", files_now.error());
     const auto report_now = check_with_bar(*files_now);
     if (!report_now) return report_failure("check", report_now.error());
-    print(*report_now);
-    return report_now->clean() ? 0 : kExitDamaged;
+    return print(*report_now, of_state_files);
 }
 
 }  // namespace torc

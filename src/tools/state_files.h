@@ -1,0 +1,18 @@
+// Verifies the small files of a data directory that hold no keys, but whose damage stops the server from
+// starting: the function libraries, and a cluster node's identity, votes and users.
+//
+// Thread rule: any thread. The call waits for the disk, and changes nothing.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/io/disk.h"
+#include "engine/check/directory_check.h"
+
+namespace torc {
+
+/// A file that can't be read, or has a newer format, gives a note. A missing file gives no finding.
+std::vector<CheckFinding> check_state_files(Disk& disk, const std::string& directory);
+
+}  // namespace torc
