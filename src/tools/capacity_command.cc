@@ -161,13 +161,16 @@ Result<DataSize> measure_all(const CapacityOptions& options) {
     return size;
 }
 
+/// Sizes are rounded up, so that a machine of the printed size is large enough.
 std::string readable(const Figure& figure) {
     if (figure.unit == Figure::Unit::count) return fmt::format("{:.0f}", figure.value);
     constexpr const char* kUnits[] = {"B", "KB", "MB", "GB", "TB", "PB"};
     double value = figure.value;
     size_t unit = 0;
     for (; value >= 1000 && unit + 1 < std::size(kUnits); ++unit) value /= 1000;
-    return fmt::format("{:.{}f} {}{}", value, value < 10 && unit != 0 ? 1 : 0, kUnits[unit],
+    const int decimals = value < 10 && unit != 0 ? 1 : 0;
+    const double scale = std::pow(10, decimals);
+    return fmt::format("{:.{}f} {}{}", std::ceil(value * scale) / scale, decimals, kUnits[unit],
                        figure.unit == Figure::Unit::bytes_per_second ? "/s" : "");
 }
 

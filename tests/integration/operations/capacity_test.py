@@ -11,6 +11,7 @@ import argparse
 import json
 import os
 import random
+import re
 import subprocess
 import time
 
@@ -207,6 +208,14 @@ def check_hash_tag(words):
         node.kill()
 
 
+def check_printed_size_suffices(words):
+    question = [words.torc, "capacity", "--server", words.server, "--keys", "100:string"]
+    said = subprocess.run(question, check=True, capture_output=True, text=True).stdout
+    megabytes = re.search(r"^memory_per_node +(\d+) MB", said, re.MULTILINE)[1]
+    again = subprocess.run([*question, "--node-memory", f"{megabytes}m"], check=False, capture_output=True, text=True)
+    assert again.returncode == 0, again
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("server")
@@ -226,6 +235,7 @@ def main():
     if not words.only:
         good &= check_sampled(words)
         check_hash_tag(words)
+        check_printed_size_suffices(words)
     assert good, f"an estimate is off by more than {ALLOWED:.0%}"
 
 
