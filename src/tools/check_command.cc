@@ -20,8 +20,8 @@ Result<CheckReport> check_with_bar(const DirectoryFiles& files) {
     return check_directory(posix_disk(), files, [&](double part) { bar.show(part); });
 }
 
-/// Returns the exit code.
-int print(const CheckReport& report, const std::vector<CheckFinding>& of_state_files) {
+/// Prints the findings and their sum, and returns the exit code.
+int report_findings(const CheckReport& report, const std::vector<CheckFinding>& of_state_files) {
     for (const auto& finding : boost::join(report.findings, of_state_files))
         fmt::print("{}: {}\n", finding.damage ? "DAMAGE" : "note", finding.text);
     const uint64_t damages =
@@ -44,8 +44,8 @@ int run_check(const std::vector<std::string>& arguments) {
     if (!files) return report_failure("check", files.error());
     const auto report = check_with_bar(*files);
     if (!report) return report_failure("check", report.error());
-    const std::vector<CheckFinding> of_state_files = check_state_files(posix_disk(), parsed->directory);
-    const int exit_code = print(*report, of_state_files);
+    const std::vector<CheckFinding> of_state_files = check_state_files(posix_disk(), *files);
+    const int exit_code = report_findings(*report, of_state_files);
     if (report->clean()) return exit_code;
     if (!repair) {
         fmt::print("`torc check --repair {}` keeps every good record and sets the damaged files aside.\n",
@@ -65,7 +65,7 @@ int run_check(const std::vector<std::string>& arguments) {
     if (!files_now) return report_failure("check", files_now.error());
     const auto report_now = check_with_bar(*files_now);
     if (!report_now) return report_failure("check", report_now.error());
-    return print(*report_now, of_state_files);
+    return report_findings(*report_now, of_state_files);
 }
 
 }  // namespace torc

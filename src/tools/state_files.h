@@ -4,7 +4,6 @@
 // Thread rule: any thread. The call waits for the disk, and changes nothing.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "base/io/disk.h"
@@ -12,7 +11,8 @@
 
 namespace torc {
 
-/// A file that can't be read, or has a newer format, gives a note. A missing file gives no finding.
-std::vector<CheckFinding> check_state_files(Disk& disk, const std::string& directory);
+/// A file that can't be read, or has a newer format, gives a note. A missing file is damage if the rest of
+/// the directory shows that it existed. To find that out, the call may read all segments and tables.
+std::vector<CheckFinding> check_state_files(Disk& disk, const DirectoryFiles& files);
 
 }  // namespace torc

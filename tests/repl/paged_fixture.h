@@ -76,6 +76,13 @@ struct PagedCopy {
     size_t writes = 0;
 };
 
+/// A Command that makes a list grow into pages within a few calls.
+inline std::string push_long_element(std::string_view record, PageSet* pages) {
+    ListValue list(record, pages);
+    list.push_back(std::string(600, 'x'));
+    return std::string(list.bytes());
+}
+
 /// A change by chance that never stores what is there already, and never empties the collection.
 struct Step {
     Step(ValueType of, Rng& rng, uint64_t count)

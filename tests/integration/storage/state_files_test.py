@@ -1,4 +1,4 @@
-"""`torc check` reports damage to a directory's small files exactly if the server refuses to start with it.
+"""`torc check` reports a damaged or missing small file exactly if the server refuses to start because of it.
 
     state_files_test.py path/to/torc-server path/to/torc [unittest's arguments]
 """
@@ -30,16 +30,16 @@ class StateFiles(ServersCase):
         node = self.new_node(SERVER, "original", *options).start()
         return node.wait_ready("SET key value")
 
-    def reported_files(self, directory, *options):
-        """Damages each small file in a copy of `directory`, and returns the names of those that `check` reports."""
+    def reported_files(self, directory, *options, spoil=flip_last_byte):
+        """Spoils each small file in a copy of `directory`, and returns the names of those that `check` reports."""
         self.assertIn("all good", check(directory).stdout)
         reported = set()
         for path in pathlib.Path(directory).iterdir():
             if not path.name.startswith(("cluster-", "functions")) or path.stat().st_size == 0:
                 continue
-            node = self.new_node(SERVER, f"damaged-{path.name}", *options)
+            node = self.new_node(SERVER, f"{spoil.__name__}-{path.name}", *options)
             shutil.copytree(directory, node.directory, dirs_exist_ok=True)
-            flip_last_byte(pathlib.Path(node.directory, path.name))
+            spoil(pathlib.Path(node.directory, path.name))
             checked, repaired = check(node.directory), check("--repair", node.directory)
             expected = 0 if node.start().comes_up("GET key") else 1
             node.kill()
@@ -64,6 +64,14 @@ class StateFiles(ServersCase):
         node.terminate()
         self.assertLessEqual({"cluster-node", "cluster-ring", "cluster-promises", "cluster-users", "cluster-functions",
                               "cluster-reaping"}, self.reported_files(node.directory, *options))
+        self.assertEqual(self.reported_files(node.directory, *options, spoil=os.remove),
+                         {"cluster-node", "cluster-ring", "cluster-promises"})
+
+    def test_a_node_without_linearizable_keys_needs_no_promises(self):
+        node = self.started(*CLUSTER)
+        node.terminate()
+        self.assertEqual(self.reported_files(node.directory, *CLUSTER, spoil=os.remove),
+                         {"cluster-node", "cluster-ring"})
 
     def test_a_backup_after_a_swap_of_databases(self):
         node = self.started(*CLUSTER)

@@ -15,11 +15,7 @@ class DeltaRuns : public ClusterFixture {
     void SetUp() override {
         start_cluster({kB, kC});
         key_ = key_with_owners({kB});
-        const auto push = [](std::string_view record, PageSet* pages) {
-            ListValue list(record, pages);
-            list.push_back(std::string(600, 'x'));
-            return std::string(list.bytes());
-        };
+        const auto push = paged_test::push_long_element;
         std::string whole;
         write_record(whole, {}, {99, stamp_now()}, ValueType::list, push({}, nullptr), kNoExpiry);
         ASSERT_EQ(acknowledged({whole}), "+");

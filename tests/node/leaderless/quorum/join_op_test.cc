@@ -197,11 +197,7 @@ class FailedRepairsOfPagedCells : public Joins {
   protected:
     void SetUp() override {
         begin();
-        const auto push = [](std::string_view record, PageSet* pages) {
-            ListValue list(record, pages);
-            list.push_back(std::string(600, 'x'));
-            return std::string(list.bytes());
-        };
+        const auto push = paged_test::push_long_element;
         std::string first;
         write_record(first, {}, {99, stamp_now()}, ValueType::list, push({}, nullptr), kNoExpiry);
         write_from_c(first);
@@ -215,10 +211,7 @@ class FailedRepairsOfPagedCells : public Joins {
         answer_with(kB, read_to(kB).op(), "");
     }
     void write_from_c(const std::string& cell) {
-        std::string frame;
-        append_frame_head(frame, {ring.cluster_id, ring.epoch});
-        append_message(frame, MergeMessage{0, MergeReason::write, change_of(key_, cell)});
-        feed(*link_of(kC, false), frame);
+        feed(*link_of(kC, false), frame_of(MergeMessage{0, MergeReason::write, change_of(key_, cell)}));
     }
     /// B tells the reconciler that it lacks the key, and answers the cell that it is then sent with `status`.
     void reconcile_with_b(BusStatus status) {
@@ -356,7 +349,8 @@ class JoinsAfterASwitch : public Joins {
         alive(id, Liveness::down);
         publish();
         auto topology = std::make_shared<Topology>(*core().topology());
-        topology->former_replicas = {{.node = owners_[3], .copies = 3, .shards = ~ShardSet(), .was_absent = true}};
+        topology->former_replicas = {
+            {.node = owners_[3], .copies = 3, .shards = ~ShardSet(), .was_absent = true}};
         core().publish(std::move(topology));
         settle();
     }
