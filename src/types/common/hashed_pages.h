@@ -95,7 +95,8 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     }
     void prefetch_at(uint64_t place) const { pages_.prefetch(page_of(place)); }
 
-    /// Runs change(bucket) on that page, and keeps what it has changed.
+    /// Runs change(bucket) on that page, and keeps what it has changed. If that is nothing, no page is split
+    /// or joined, because the command then doesn't store record().
     template <class Change>
     auto change(std::string_view name, Change&& change) {
         return change_at(scan_place(name), change);
@@ -120,10 +121,10 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             if (after.data() == before.data()) return result;  // still a view
             pages_.write(page, after);
         }
-        if (const size_t size = bucket.size(); size != size_before || after.size() != before.size()) {
-            elements_ += size - size_before;
-            weight_ += weight_of(after.size(), size) - weight_of(before.size(), size_before);
-        }
+        const size_t size = bucket.size();
+        if (size == size_before && (size == 0 || after.size() == before.size())) return result;
+        elements_ += size - size_before;
+        weight_ += weight_of(after.size(), size) - weight_of(before.size(), size_before);
         rebalance();
         return result;
     }

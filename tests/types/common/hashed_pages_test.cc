@@ -53,6 +53,24 @@ std::map<std::string, std::string> contents(const Pages& hash, uint64_t from = 0
     return all;
 }
 
+TEST(HashedPages, SplitNothingWithoutAChange) {
+    MapPages pages;
+    Pages large_pages(pages, 100 * kPageBytes);
+    for (int i = 0; i < 500; ++i) {
+        const std::string name = std::to_string(i);
+        large_pages.change(name, [&](FieldPage& page) { return page.put(name, "value"); });
+    }
+    pages.commit();
+    const std::string record(large_pages.record(0));
+
+    Pages hash(pages, record, kPageBytes);  // now it is due for many splits
+    EXPECT_FALSE(hash.change("absent", [](FieldPage& page) { return page.erase("absent"); }));
+    EXPECT_EQ(pages.changed_bytes(), 0U);
+    EXPECT_EQ(hash.record(0), record);
+    EXPECT_TRUE(hash.change("1", [](FieldPage& page) { return page.erase("1"); }));
+    EXPECT_GT(hash.state().pages, large_pages.state().pages);
+}
+
 TEST(HashedPages, DoWhatAMapDoes) {
     for (uint64_t seed = 1; seed <= 5; ++seed) {
         Rng random(seed);
