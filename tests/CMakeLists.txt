@@ -34,7 +34,7 @@ set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingA
 set(slow_consensus GroupModel.RandomHistoriesAreSafeAndEndSettled)
 set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.CostsInProportion* Exchange.WaitsFor*
     Exchange.AHugeSlot* CellModel.MergingIs* */SingleEdits.ASpoiledCell* Exchange.RandomCopies* Exchange.ANewReplica*)
-set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAlgebra*)
+set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAlgebra* TornValues.AreConsistent*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
     SentinelOnARing.* */CrossShard.ALevel* */CrossShard.AFrozen* */CrossShard.*ACoordinatorDies* GrownRing.*

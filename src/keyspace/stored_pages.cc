@@ -2,7 +2,9 @@
 
 #include <vector>
 
+#include "repl/cell/paged_string.h"
 #include "repl/paged/paged_atoms.h"
+#include "types/large_string.h"
 
 namespace torc {
 
@@ -36,6 +38,14 @@ namespace {
 
 enum class PagesVerdict : uint8_t { sound, damaged, unreadable };
 
+/// A string has no dots to compare, so its pages need only exist.
+PagesVerdict verify_string_pages(const StoredPages& all, std::string_view record) {
+    for (PageNumber page = 0; page < page_owner(kLargeString, record)->bound; ++page)
+        if (const PageCopy copy = all.copy(2 * page + 1); copy.state != PageCopy::State::found)
+            return copy.is_io_error ? PagesVerdict::unreadable : PagesVerdict::damaged;
+    return PagesVerdict::sound;
+}
+
 PagesVerdict verify_stored_pages(Store& store, SlotId slot, std::string_view head) {
     constexpr uint64_t kBytesAtOnce = 1 << 20;
     const PageOwner owner = *page_owner(ValueType::cell, head);
@@ -43,6 +53,8 @@ PagesVerdict verify_stored_pages(Store& store, SlotId slot, std::string_view hea
     for (PageNumber page = 0; page < owner.bound; ++page)
         if (const PageCopy copy = all.copy(page); copy.state == PageCopy::State::damaged)
             return copy.is_io_error ? PagesVerdict::unreadable : PagesVerdict::damaged;
+    if (const auto string = read_string_head(decode_valid_cell(head)))
+        return verify_string_pages(all, string->record);
     for (PageCheck check; !check.is_done();) {
         StoredPages some(store, slot, owner.collection);
         try {

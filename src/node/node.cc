@@ -25,6 +25,7 @@
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cells/misplaced_cells.h"
 #include "keyspace/entries/damaged_copy.h"
+#include "keyspace/torn_values.h"
 #include "node/coordinator.h"
 #include "node/leaderless/cleanup/former_self.h"
 #include "node/linearizable/groups/group_layer.h"
@@ -447,6 +448,9 @@ Result<void> Node::load() {
         notify_log_progress(core->workers_mutex, core->workers);
         if (core->cluster != nullptr) core->cluster->groups->on_log_progress();
     });
+    const LossSite site{*core_->store, core_->cluster.get(), core_->environment.disk, core_->config.text("dir")};
+    if (auto checked = give_up_torn_values(site, report->lost_after, core_->environment.clock.wall_ms()); !checked)
+        return checked;
     start_maintenance();
     core_->loaded_keys = report->keys;
     if (core_->cluster != nullptr) {

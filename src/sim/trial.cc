@@ -66,6 +66,12 @@ class Extras {
     Rng rng_;
 };
 
+/// For a stream entry without fields it returns a text that no client wrote, so that the checks fail.
+std::string first_field_of(const ReplyTree& entry) {
+    const std::vector<ReplyTree>& fields = entry.items.at(1).items;
+    return fields.empty() ? "no-fields-in-" + entry.items[0].text : fields[0].text;
+}
+
 class Trial {
   public:
     explicit Trial(const TrialOptions& options)
@@ -274,7 +280,7 @@ class Trial {
                 }
                 std::vector<std::string> found;
                 for (const ReplyTree& item : reply.items)
-                    found.push_back(key[0] == 't' ? item.items.at(1).items.at(0).text : item.text);
+                    found.push_back(key[0] == 't' ? first_field_of(item) : item.text);
                 if (key[0] == 'h' || key[0] == 's') std::ranges::sort(found);
                 const auto [at, first] = values.emplace(key, found);
                 if (!first && at->second != found)

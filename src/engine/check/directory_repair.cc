@@ -137,7 +137,7 @@ class Repair {
         // Without the manifest nobody can tell whether a segment is missing.
         if (!check_.damaged_segments.empty() || tables_lost_entries_ || !files_.manifest_problem.empty()) {
             report_.may_have_lost_more = true;
-            if (auto marked = mark_loss(disk_, directory_); !marked) return fail(marked.error());
+            if (auto marked = mark_loss(disk_, directory_, lost_after_); !marked) return fail(marked.error());
         }
         if (auto done = exchange(); !done) return fail(done.error());
         return std::move(report_);
@@ -175,7 +175,11 @@ class Repair {
     Result<void> rewrite(const DirectorySegment& segment) {
         aside_.push_back(segment.path);
         if (disk_.exists(segment.hint_path)) aside_.push_back(segment.hint_path);
-        std::erase_if(manifest_.segments, [&](const auto& listed) { return listed.id == segment.id; });
+        const auto listed = std::ranges::find(manifest_.segments, segment.id, &ManifestSegment::id);
+        if (listed != manifest_.segments.end()) {
+            if (!segment.there) lost_after_ = std::min(lost_after_, std::max<Lsn>(listed->lowest_lsn, 1) - 1);
+            manifest_.segments.erase(listed);
+        }
         if (!segment.there) {
             aside_.erase(std::ranges::find(aside_, segment.path));
             report_.lines.push_back(segment.path + ": missing, with all its records");
@@ -184,6 +188,9 @@ class Repair {
         CheckReport ignored;
         auto checked = check_segment(disk_, files_, open_end_, segment, ignored);
         if (!checked) return fail(checked.error());
+        if (const auto lsn = lsn_before_gaps(checked->scan, segment.origin);
+            lsn && (!checked->hints_there || checked->hints_damaged))
+            lost_after_ = std::min(lost_after_, *lsn);
         const auto file = disk_.open(segment.path, false);
         if (!file) return fail(file.error());
         ReplacementWriter writer(disk_, directory_, manifest_, manifest_.next_segment_id++);
@@ -382,6 +389,7 @@ class Repair {
     DirectoryRepairReport report_;
     std::vector<std::string> aside_;
     bool tables_lost_entries_ = false;
+    Lsn lost_after_ = kUnplacedLoss;  // of the records that no hint file lists
     /// Newest unreadable record of each key, by slot, both hashes and database.
     std::map<std::tuple<SlotId, uint64_t, uint64_t, SpaceId>, HintEntry> unreadable_;
 };

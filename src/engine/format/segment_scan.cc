@@ -169,6 +169,12 @@ void cut_scan(SegmentScan& scan, uint64_t offset) {
     }
 }
 
+std::optional<Lsn> lsn_before_gaps(const SegmentScan& scan, format::SegmentOrigin origin) {
+    const auto gap = std::ranges::find(scan.flaws, SegmentFlaw::Kind::gap, &SegmentFlaw::kind);
+    if (gap == scan.flaws.end()) return std::nullopt;
+    return origin == format::SegmentOrigin::log ? gap->lsn_before : 0;  // compaction doesn't sort by LSN
+}
+
 uint64_t flawed_bytes(const SegmentScan& scan) {
     uint64_t sum = 0;
     for (const SegmentFlaw& flaw : scan.flaws)

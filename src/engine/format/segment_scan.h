@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -47,6 +48,9 @@ void cut_scan(SegmentScan& scan, uint64_t offset);
 
 /// The sizes of all flaws behind the segment's header, summed.
 uint64_t flawed_bytes(const SegmentScan& scan);
+
+/// Returns an LSN below those of all records in the scan's gaps, or nothing if it has no gap.
+std::optional<Lsn> lsn_before_gaps(const SegmentScan& scan, format::SegmentOrigin origin);
 
 /// One line for people: file, offset, what.
 std::string describe(const SegmentFlaw& flaw, const std::string& path);

@@ -102,8 +102,21 @@ Result<void> Recovery::load_tail(const std::vector<uint64_t>& ids) {
         }
     }
     settle_tail(tail_, is_same_boot(manifest_.boot_id, disk_.boot_id()), manifest_.sealed_lsn, report_);
+    for (const TailSegment& segment : tail_) {
+        if (segment.gap_before) note_loss(manifest_.sealed_lsn);
+        if (const auto lsn = lsn_before_gaps(segment.scan, format::SegmentOrigin::log); lsn && !segment.dropped)
+            note_loss(*lsn);
+    }
+    // Sealing will hide the gaps from the next start, perhaps before this one has dealt with them.
+    if (report_.lost_after)
+        if (auto marked = mark_loss(disk_, directory_, *report_.lost_after); !marked)
+            report_.messages.push_back(marked.error().message);
     for (TailSegment& segment : unborn) tail_.push_back(std::move(segment));
     return {};
+}
+
+void Recovery::note_loss(Lsn lost_after) {
+    report_.lost_after = std::min(lost_after, report_.lost_after.value_or(lost_after));
 }
 
 Result<void> Recovery::apply_tail() {
@@ -189,8 +202,10 @@ Result<HintInput> Recovery::hints_of(const TableSegment& segment) {
 Result<HintInput> Recovery::rescan(const TableSegment& segment, const std::string& why) {
     HintInput input;
     const uint64_t id = segment.ticket.id;
+    const Lsn lsn_before = std::max<Lsn>(segment.lowest_lsn, 1) - 1;
     if (!segment.file) {
         ++report_.unreadable_ranges;
+        note_loss(lsn_before);
         report_.messages.push_back(
             fmt::format("{}: the segment is missing, and its hint file can't be read: {}", path_of(id), why));
         return input;
@@ -214,7 +229,11 @@ Result<HintInput> Recovery::rescan(const TableSegment& segment, const std::strin
     sort_hints(scan->entries);
     const HintSummary summary{id, scan->entries.size(), segment.lowest_lsn, segment.highest_lsn,
                               segment.bytes};
-    auto written = report_.unreadable_ranges == unreadable_before ? Result<void>{} : mark_loss(disk_, directory_);
+    Result<void> written;
+    if (report_.unreadable_ranges != unreadable_before) {
+        note_loss(lsn_before);
+        written = mark_loss(disk_, directory_, lsn_before);
+    }
     if (written)
         written = write_hint_file(disk_, path_in(directory_, hint_file_name(id)), summary,
                                   manifest_.directory_id, scan->entries);

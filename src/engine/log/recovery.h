@@ -41,6 +41,7 @@ class Recovery {
     };
 
     Result<void> load_tail(const std::vector<uint64_t>& ids);
+    void note_loss(Lsn lost_after);
     Result<void> apply_tail();
     Result<void> gather_sealed(const OnProgress& progress);
     Result<HintInput> hints_of(const TableSegment& segment);

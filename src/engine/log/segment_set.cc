@@ -398,8 +398,10 @@ Result<SegmentScan> SegmentSetWriter::close_segment(const TableSegment& segment)
                              segment.base_lsn);
     if (!scan) return scan;
     for (const SegmentFlaw& flaw : scan->flaws) log_warning("{}", describe(flaw, segment_path(id)));
-    if (std::ranges::count(scan->flaws, SegmentFlaw::Kind::gap, &SegmentFlaw::kind) != 0) {
-        if (auto marked = mark_loss(disk_, directory_); !marked) return fail(marked.error());
+    if (const auto lost_after = lsn_before_gaps(*scan, segment.ticket.origin)) {
+        const bool is_known_to_start = segment.flawed_bytes == flawed_bytes(*scan);
+        if (auto marked = mark_loss(disk_, directory_, is_known_to_start ? kUnplacedLoss : *lost_after); !marked)
+            return fail(marked.error());
     }
     sort_hints(scan->entries);
     const HintSummary summary{id, scan->entries.size(), scan->lowest_lsn, scan->highest_lsn, *size};

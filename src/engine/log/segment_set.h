@@ -96,6 +96,7 @@ struct RecoveryReport {
     uint64_t keys = 0;
     uint64_t damaged_records = 0;
     uint64_t unreadable_ranges = 0;     // not even a header could be read
+    std::optional<Lsn> lost_after;      // set if the log lacks records with unknown keys; their LSNs are higher
     uint64_t truncated_bytes = 0;       // of a torn tail
     std::vector<std::string> messages;  // file, offset and what, for the log
     std::vector<SlotId> slots_of_lost_pages;  // one for each page that couldn't be rebuilt

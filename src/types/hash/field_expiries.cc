@@ -22,7 +22,7 @@ FieldExpiries::FieldExpiries(PageSet& pages, std::string_view record)
     : kept_(load_le<PageNumber>(record.data() + kKeptAt)),
       of_fields_(pages, kept_, kept_),
       of_times_(pages, kept_ + 1),
-      times_(of_times_, record.substr(record.size() - PagedZset::kRecordBytes)),
+      times_(of_times_, times_record(record)),
       none_before_ms_(load_le<int64_t>(record.data() + kNoneBeforeAt)) {}
 
 std::string_view FieldExpiries::fields_record(std::string_view record) {

@@ -35,6 +35,11 @@ class FieldExpiries {
     /// The fields' part of a record, and of the pages.
     static std::string_view fields_record(std::string_view record);
     PageSet& field_pages() { return of_fields_; }
+    /// The sorted set's part of them.
+    static std::string_view times_record(std::string_view record) {
+        return record.substr(record.size() - PagedZset::kRecordBytes);
+    }
+    PageSet& time_pages() { return of_times_; }
 
     struct Fields {
         std::string_view record;

@@ -70,6 +70,17 @@ void JsonHeap::set_root(JsonItem reference) {
     bytes_.write(kRootAt, reference);
 }
 
+bool JsonHeap::has_consistent_free_lists() {
+    const uint64_t expected = free_bytes();
+    uint64_t found = 0;
+    for (uint64_t number = 0, bytes = kNumberBytes; number < kJsonSizeClasses; ++number) {
+        bytes = json_size_class(bytes + 1 - kNumberBytes).bytes;
+        for (JsonAddress block = load(kFreeListsAt + kNumberBytes * number); block != 0; block = load(block))
+            if ((found += bytes) > expected) return false;
+    }
+    return found == expected;
+}
+
 JsonAddress JsonHeap::add(std::string_view contents) {
     if (contents.size() + kNumberBytes > kLargestJsonHeap) throw_json_too_large();
     const JsonSizeClass size = json_size_class(contents.size());

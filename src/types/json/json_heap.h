@@ -41,6 +41,8 @@ class JsonHeap {
     JsonItem root();
     void set_root(JsonItem reference);
     uint64_t free_bytes() { return load(kFreeBytesAt); }
+    /// True if the blocks in the free lists add up to free_bytes(). It reads all of them.
+    bool has_consistent_free_lists();
 
     JsonAddress add(std::string_view contents);
     /// The view lasts as JsonBytes::read() says.

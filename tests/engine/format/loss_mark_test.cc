@@ -46,7 +46,19 @@ TEST_F(LossMark, IsLeftWhenAGapIsSealed) {
     const uint64_t id = data.leave_open();
     data.disk.flip_bit(data.segment_path(id), deletion, 0);
     ASSERT_TRUE(data.writer().seal(id));
-    EXPECT_TRUE(is_marked());
+    EXPECT_LT(read_loss_mark(data.disk, TestDirectory::kPath).value(), kUnplacedLoss);
+}
+
+TEST_F(LossMark, KeepsTheLowestLsn) {
+    EXPECT_EQ(read_loss_mark(data.disk, TestDirectory::kPath), std::nullopt);
+    for (const auto& [marked, kept] : {std::pair<Lsn, Lsn>(kUnplacedLoss, kUnplacedLoss),
+                                       {20, 20},
+                                       {30, 20},
+                                       {kUnplacedLoss, 20},
+                                       {0, 0}}) {
+        ASSERT_TRUE(mark_loss(data.disk, TestDirectory::kPath, marked));
+        EXPECT_EQ(read_loss_mark(data.disk, TestDirectory::kPath), kept);
+    }
 }
 
 TEST_F(LossMark, IsLeftWhenHintsAreMadeOfHalfASegment) {

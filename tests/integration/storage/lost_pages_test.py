@@ -1,9 +1,10 @@
-"""A cluster node whose recovery can't rebuild a page of a large value fetches it from the other replicas.
+"""A cluster node fetches a large value from the other replicas if its log has lost a page or a change of one.
 
     lost_pages_test.py path/to/torc-server [unittest's arguments]
 """
 import contextlib
 import pathlib
+import re
 import sys
 import unittest
 
@@ -21,6 +22,15 @@ def damage_log(node, text):
     for path in segments:
         path.write_bytes(path.read_bytes().replace(text, text.upper()))
     return len(segments)
+
+
+def damage_header(node, text):
+    """Makes the last record with the text unreadable, so that its key is unknown."""
+    path = max(pathlib.Path(node.directory).glob("*.seg"))
+    content = bytearray(path.read_bytes())
+    at = content.rindex(text)
+    content[at - 48:at] = bytes(48)
+    path.write_bytes(content)
 
 
 class Leaderless(unittest.TestCase):
@@ -47,6 +57,38 @@ class Leaderless(unittest.TestCase):
             cluster.wait_settled()
             for node in (victim, *cluster.nodes):
                 self.assertEqual(node.call("EVAL", "return redis.call('HVALS', KEYS[1])", 1, "hash"), VALUES)
+
+    def test_a_string_with_a_lost_page_is_repaired(self):
+        with self.cluster() as cluster:
+            victim = cluster.coordinator()
+            for offset, text in ((20000, "end"), (5000, "damaged-value"), (5000, "a later value")):
+                victim.call("SETRANGE", "string", offset, text)
+            expected = victim.call("GET", "string")
+            victim.kill()
+            self.assertEqual(damage_log(victim, b"damaged-value"), 1)
+            self.expect_repair(cluster, victim, ("GET", "string"), expected)
+
+    def test_a_lost_change_of_a_page_is_repaired_although_no_later_change_shows_it(self):
+        for fill, change, read in (
+                (("RPUSH", "key", *VALUES * 10), ("RPUSH", "key", "lost-change"), ("LRANGE", "key", -2, -1)),
+                (("RPUSH", "key", *VALUES * 10), ("LSET", "key", -1, "lost-change"), ("LINDEX", "key", -1)),
+                (("SETRANGE", "key", 20000, "end"), ("SETRANGE", "key", 5000, "lost-change"), ("GET", "key"))):
+            with self.subTest(change[0]), self.cluster() as cluster:
+                victim = cluster.coordinator()
+                for command in (fill, change, ("SET", "later", "value")):
+                    victim.call(*command)
+                expected = victim.call(*read)
+                victim.kill()
+                damage_header(victim, b"lost-change")
+                self.expect_repair(cluster, victim, read, expected)
+
+    def expect_repair(self, cluster, victim, read, expected):
+        victim.start().wait_ready()
+        wait_for("the node repairs the key", lambda: re.search(" is damaged: |, with 1 keys and", victim.log_text()))
+        cluster.wait_settled()
+        wait_for("the node coordinates again", lambda: cluster.coordinator() is victim)
+        for node in cluster.nodes:
+            self.assertEqual(node.call(*read), expected)
 
     @contextlib.contextmanager
     def coordinator_with_a_lost_page(self):

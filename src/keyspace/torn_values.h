@@ -1,0 +1,30 @@
+// Finds the large values that a loss of log records has torn, so that some of their pages or their root are
+// older than the rest (docs/internals/storage.md). Commands would read such a value wrongly, or beyond its
+// pages. The value therefore loses all its pages: a single server then answers -CORRUPT, and a cluster node
+// fetches it from the other replicas.
+//
+// Thread rule: once at the start, before anything else uses the store.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "engine/store.h"
+#include "keyspace/cluster_state/cluster_core.h"
+
+namespace torc {
+
+struct LossSite {
+    Store& store;
+    ClusterCore* cluster;  // null on a single server
+    Disk& disk;
+    std::string directory;
+};
+
+/// Reads all keys and pages if recovery has found a loss (RecoveryReport::lost_after), or if the directory
+/// has the mark of one. A single server then removes the mark. If a read fails, a cluster node gets that
+/// error. A single server logs it and keeps the mark, so that its next start tries again.
+Result<void> give_up_torn_values(const LossSite& site, std::optional<Lsn> lost_after, int64_t now_ms);
+
+}  // namespace torc
