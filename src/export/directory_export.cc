@@ -12,6 +12,7 @@
 #include "export/function_file.h"
 #include "export/snapshot.h"
 #include "keyspace/page_snapshots.h"
+#include "keyspace/torn_values.h"
 
 namespace torc {
 namespace {
@@ -45,10 +46,14 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     options.all_types = false;  // nothing is written, so the directory keeps its format version
     const auto store = Store::open(disk, system_clock(), options);
     if (!store) return fail(store.error());
-    if (const auto loaded = (*store)->load(); !loaded) return fail(loaded.error());
+    const auto loaded = (*store)->load();
+    if (!loaded) return fail(loaded.error());
     if (holds_only_cells(**store, *databases)) return refuse_cluster_node(directory);
 
     const int64_t now_ms = system_clock().wall_ms();
+    if (auto checked = give_up_torn_values({**store, nullptr, disk, directory}, loaded->lost_after, now_ms);
+        !checked)
+        return fail(checked.error());
     out.begin(now_ms);
     for (const std::string& source : *functions) out.add_function(source);
     const auto pages = std::make_unique<PageSnapshots>();

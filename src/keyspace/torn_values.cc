@@ -50,7 +50,7 @@ class PassingPages final : public ReadOnlyPages {
     bool has_met_io_error_ = false;
 };
 
-bool fits_without_strays(ValueType type, std::string_view root, PageSet& pages) {
+bool erase_strays_and_check(ValueType type, std::string_view root, PageSet& pages) {
     erase_stray_pages(type, root, pages);
     return pages_fit_root(type, root, pages);
 }
@@ -71,8 +71,8 @@ std::string renamed_root(ValueType type, std::string root, uint64_t collection) 
 
 class TornValueSearch {
   public:
-    TornValueSearch(const LossSite& site, Lsn lost_after, int64_t now_ms)
-        : store_(site.store), cluster_(site.cluster), lost_after_(lost_after), now_ms_(now_ms) {}
+    TornValueSearch(const LoadedDirectory& loaded, Lsn lost_after, int64_t now_ms)
+        : store_(loaded.store), cluster_(loaded.cluster), lost_after_(lost_after), now_ms_(now_ms) {}
 
     /// Returns the first read that failed, but goes on after it.
     Result<void> run() {
@@ -115,8 +115,9 @@ class TornValueSearch {
         std::unique_lock home_lock(store_.shard_lock(shard_of(home.slot)), std::defer_lock);
         if (shard_of(home.slot) != shard_of(place.slot)) home_lock.lock();
         PassingPages pages(store_, home, collection);
-        const bool torn = root.type == ValueType::cell ? is_torn_cell(place.slot, root, pages)
-                                                       : !fits_without_strays(root.type, root.bytes, pages);
+        const bool torn = root.type == ValueType::cell
+                              ? is_torn_cell(place.slot, root, pages)
+                              : !erase_strays_and_check(root.type, root.bytes, pages);
         if (pages.has_met_io_error()) note(fail(ErrorKind::io, "a page of a large value can't be read"));
         for (const PageNumber page : pages.erased()) erase_page(home, PageName(collection, page));
         return torn;
@@ -150,13 +151,14 @@ class TornValueSearch {
         if (const auto string = read_string_head(cell)) {
             // The digest doesn't cover a string's bytes, so nothing shows whether a change is missing.
             return (has_other_copy && root.is_newer_than_loss) ||
-                   !fits_without_strays(type_by_layout(string->record), string->record, shares.elements);
+                   !erase_strays_and_check(type_by_layout(string->record), string->record, shares.elements);
         }
         const CollectionHead head = *read_collection(cell.collections[0]);
         const bool is_ordered = head.type == ValueType::list || head.type == ValueType::stream;
         const std::string dots(ElementHistory(head, cell_weight(root.bytes), shares.history).record());
-        return !fits_without_strays(head.type, head.record, shares.elements) ||
-               !fits_without_strays(is_ordered ? ValueType::list : ValueType::hash, dots, shares.history) ||
+        return !erase_strays_and_check(head.type, head.record, shares.elements) ||
+               !erase_strays_and_check(is_ordered ? ValueType::list : ValueType::hash, dots,
+                                       shares.history) ||
                (has_other_copy && has_damaged_pages(store_, slot, root.bytes));
     }
 
@@ -183,18 +185,24 @@ class TornValueSearch {
 
 }  // namespace
 
-Result<void> give_up_torn_values(const LossSite& site, std::optional<Lsn> lost_after, int64_t now_ms) {
-    const auto marked = read_loss_mark(site.disk, site.directory);
+Result<void> give_up_torn_values(const LoadedDirectory& loaded, std::optional<Lsn> lost_after,
+                                 int64_t now_ms) {
+    const auto marked = read_loss_mark(loaded.disk, loaded.path);
     if (!lost_after && !marked) return {};
     log_notice("The log has lost records: checking all large values");
-    TornValueSearch search(site, std::min(lost_after.value_or(kUnplacedLoss), marked.value_or(kUnplacedLoss)),
-                           now_ms);
+    TornValueSearch search(
+        loaded, std::min(lost_after.value_or(kUnplacedLoss), marked.value_or(kUnplacedLoss)), now_ms);
     const Result<void> searched = search.run();
-    const bool is_durable = !search.has_changed() ||
-                            (site.store.log_enabled() && site.store.log().flush() && site.store.log().sync());
-    if (site.cluster != nullptr) return searched;
+    const bool is_durable =
+        !search.has_changed() ||
+        (loaded.store.log_enabled() && loaded.store.log().flush() && loaded.store.log().sync());
+    if (searched && is_durable && marked) {
+        // A cluster node still needs the mark, but a later start must not give up strings because of its LSN.
+        const std::string mark = path_in(loaded.path, kLossMarkName);
+        (void)(loaded.cluster != nullptr ? replace_file(loaded.disk, mark, "") : loaded.disk.remove(mark));
+    }
+    if (loaded.cluster != nullptr) return searched;
     if (!searched) log_warning("Not all large values could be checked: {}", searched.error().message);
-    if (searched && is_durable && marked) (void)site.disk.remove(path_in(site.directory, kLossMarkName));
     return {};
 }
 

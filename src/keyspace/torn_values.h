@@ -15,16 +15,17 @@
 
 namespace torc {
 
-struct LossSite {
+struct LoadedDirectory {
     Store& store;
     ClusterCore* cluster;  // null on a single server
     Disk& disk;
-    std::string directory;
+    std::string path;
 };
 
 /// Reads all keys and pages if recovery has found a loss (RecoveryReport::lost_after), or if the directory
 /// has the mark of one. A single server then removes the mark. If a read fails, a cluster node gets that
 /// error. A single server logs it and keeps the mark, so that its next start tries again.
-Result<void> give_up_torn_values(const LossSite& site, std::optional<Lsn> lost_after, int64_t now_ms);
+Result<void> give_up_torn_values(const LoadedDirectory& loaded, std::optional<Lsn> lost_after,
+                                 int64_t now_ms);
 
 }  // namespace torc

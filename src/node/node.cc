@@ -448,9 +448,10 @@ Result<void> Node::load() {
         notify_log_progress(core->workers_mutex, core->workers);
         if (core->cluster != nullptr) core->cluster->groups->on_log_progress();
     });
-    const LossSite site{*core_->store, core_->cluster.get(), core_->environment.disk, core_->config.text("dir")};
-    if (auto checked = give_up_torn_values(site, report->lost_after, core_->environment.clock.wall_ms()); !checked)
-        return checked;
+    const LoadedDirectory data{*core_->store, core_->cluster.get(), core_->environment.disk,
+                               core_->config.text("dir")};
+    const int64_t now_ms = core_->environment.clock.wall_ms();
+    if (auto checked = give_up_torn_values(data, report->lost_after, now_ms); !checked) return checked;
     start_maintenance();
     core_->loaded_keys = report->keys;
     if (core_->cluster != nullptr) {

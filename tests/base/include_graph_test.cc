@@ -57,7 +57,7 @@ const std::map<std::string, Folders> kMayInclude = {
 /// "" stands for the files directly in the folder.
 const std::map<std::string, std::vector<std::string>> kLayers = {
     {"base", {"", "bytes", "text", "hashing", "random", "io", "memory", "config"}},
-    {"types", {"common", "list", "zset", "hash", "stream", "", "bloom", "json"}},
+    {"types", {"common", "list", "zset", "hash", "stream", "", "bloom", "json", "consistency"}},
     {"engine", {"format", "table", "log", "index", "tier", "maintenance", "archive", "check", "store", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
     {"consensus", {"", "state", "election", "replication", "roles"}},

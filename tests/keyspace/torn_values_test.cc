@@ -8,6 +8,7 @@
 #include "engine/format/loss_mark.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
+#include "export/directory_export.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {
@@ -108,6 +109,13 @@ class TornValues : public ClusterFixture,
         return offsets;
     }
 
+    /// Returns nothing for a cluster node, whose directory can't be exported.
+    std::optional<uint64_t> keys_left_out_of_export() {
+        if (std::get<0>(GetParam())) return std::nullopt;
+        RdbWriter out([](std::string_view) { return Result<void>(); });
+        return export_directory(*disk, config->text("dir"), out, [](double) {}).value().unreadable;
+    }
+
     /// Returns false for -CORRUPT.
     bool is_served() {
         const std::string reply = run(kind().read);
@@ -127,8 +135,11 @@ TEST_P(TornValues, AreConsistentOrCorruptWhicheverRecordIsLost) {
         const std::vector<uint64_t> offsets = crash_after_changes();
         if (n >= offsets.size()) break;
         disk->flip_bit(segment_, offsets[n] + offsetof(format::RecordHeader, lsn), 1);
+        const auto left_out = n % 2 == 1 ? keys_left_out_of_export() : std::nullopt;
         begin();
         const bool was_served = is_served();
+        // An export doesn't need a stream's indexes.
+        ASSERT_TRUE(!left_out || *left_out == (was_served ? 0U : 1U) || kind().name == "Stream");
         ++(was_served ? served : refused);
         stop_cluster(false);
         begin();

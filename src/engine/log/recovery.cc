@@ -102,6 +102,12 @@ Result<void> Recovery::load_tail(const std::vector<uint64_t>& ids) {
         }
     }
     settle_tail(tail_, is_same_boot(manifest_.boot_id, disk_.boot_id()), manifest_.sealed_lsn, report_);
+    mark_gaps_of_tail();
+    for (TailSegment& segment : unborn) tail_.push_back(std::move(segment));
+    return {};
+}
+
+void Recovery::mark_gaps_of_tail() {
     for (const TailSegment& segment : tail_) {
         if (segment.gap_before) note_loss(manifest_.sealed_lsn);
         if (const auto lsn = lsn_before_gaps(segment.scan, format::SegmentOrigin::log); lsn && !segment.dropped)
@@ -111,8 +117,6 @@ Result<void> Recovery::load_tail(const std::vector<uint64_t>& ids) {
     if (report_.lost_after)
         if (auto marked = mark_loss(disk_, directory_, *report_.lost_after); !marked)
             report_.messages.push_back(marked.error().message);
-    for (TailSegment& segment : unborn) tail_.push_back(std::move(segment));
-    return {};
 }
 
 void Recovery::note_loss(Lsn lost_after) {

@@ -41,6 +41,7 @@ class Recovery {
     };
 
     Result<void> load_tail(const std::vector<uint64_t>& ids);
+    void mark_gaps_of_tail();
     void note_loss(Lsn lost_after);
     Result<void> apply_tail();
     Result<void> gather_sealed(const OnProgress& progress);

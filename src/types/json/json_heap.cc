@@ -75,8 +75,8 @@ bool JsonHeap::has_consistent_free_lists() {
     uint64_t found = 0;
     for (uint64_t number = 0, bytes = kNumberBytes; number < kJsonSizeClasses; ++number) {
         bytes = json_size_class(bytes + 1 - kNumberBytes).bytes;
-        for (JsonAddress block = load(kFreeListsAt + kNumberBytes * number); block != 0; block = load(block))
-            if ((found += bytes) > expected) return false;
+        JsonAddress block = load(kFreeListsAt + kNumberBytes * number);
+        for (; block != 0 && found <= expected; block = load(block)) found += bytes;
     }
     return found == expected;
 }
