@@ -11,8 +11,8 @@
 #include "export/cluster_data.h"
 #include "export/function_file.h"
 #include "export/snapshot.h"
+#include "keyspace/cells/torn_values.h"
 #include "keyspace/page_snapshots.h"
-#include "keyspace/torn_values.h"
 
 namespace torc {
 namespace {

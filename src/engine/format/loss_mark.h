@@ -1,6 +1,6 @@
 // The file `RECORDS-LOST`: the log has lost records whose keys are unknown, so older ones may show in their
 // place. It is made before a new hint file or manifest hides the gap. The next start of a server reads it,
-// and removes it (keyspace/torn_values.h, node/leaderless/cleanup/round_file.h).
+// and removes it (keyspace/cells/torn_values.h, node/leaderless/cleanup/round_file.h).
 //
 // Thread rule: one thread at a time for a directory. The calls wait for the disk.
 #pragma once

@@ -1,5 +1,5 @@
 // Whichever record the end of the log loses, a large value is consistent afterwards or answers with an error.
-#include "keyspace/torn_values.h"
+#include "keyspace/cells/torn_values.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-#include "keyspace/torn_values.h"
+#include "keyspace/cells/torn_values.h"
 
 #include <mutex>
 
