@@ -138,8 +138,9 @@ TEST_P(TornValues, AreConsistentOrCorruptWhicheverRecordIsLost) {
         const auto left_out = n % 2 == 1 ? keys_left_out_of_export() : std::nullopt;
         begin();
         const bool was_served = is_served();
-        // An export doesn't need a stream's indexes.
-        ASSERT_TRUE(!left_out || *left_out == (was_served ? 0U : 1U) || kind().name == "Stream");
+        // An export doesn't miss a page of an index.
+        const bool has_index = kind().name == "Stream" || kind().name == "SortedSet";
+        ASSERT_TRUE(!left_out || *left_out == (was_served ? 0U : 1U) || (has_index && !was_served));
         ++(was_served ? served : refused);
         stop_cluster(false);
         begin();
