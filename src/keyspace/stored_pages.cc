@@ -38,23 +38,21 @@ namespace {
 
 enum class PagesVerdict : uint8_t { sound, damaged, unreadable };
 
-/// A string has no dots to compare, so its pages need only exist.
-PagesVerdict verify_string_pages(const StoredPages& all, std::string_view record) {
-    for (PageNumber page = 0; page < page_owner(kLargeString, record)->bound; ++page)
-        if (const PageCopy copy = all.copy(2 * page + 1); copy.state != PageCopy::State::found)
-            return copy.is_io_error ? PagesVerdict::unreadable : PagesVerdict::damaged;
-    return PagesVerdict::sound;
-}
-
 PagesVerdict verify_stored_pages(Store& store, SlotId slot, std::string_view head) {
     constexpr uint64_t kBytesAtOnce = 1 << 20;
     const PageOwner owner = *page_owner(ValueType::cell, head);
     const StoredPages all(store, slot, owner.collection);
-    for (PageNumber page = 0; page < owner.bound; ++page)
-        if (const PageCopy copy = all.copy(page); copy.state == PageCopy::State::damaged)
+    PageNumber element_pages = 0;  // that exist without a gap, from the first on
+    for (PageNumber page = 0; page < owner.bound; ++page) {
+        const PageCopy copy = all.copy(page);
+        if (copy.state == PageCopy::State::damaged)
             return copy.is_io_error ? PagesVerdict::unreadable : PagesVerdict::damaged;
+        if (copy.state == PageCopy::State::found && page == 2 * element_pages + 1) ++element_pages;
+    }
+    // A string has no dots to compare, so its pages need only exist.
     if (const auto string = read_string_head(decode_valid_cell(head)))
-        return verify_string_pages(all, string->record);
+        return element_pages >= page_owner(kLargeString, string->record)->bound ? PagesVerdict::sound
+                                                                                : PagesVerdict::damaged;
     for (PageCheck check; !check.is_done();) {
         StoredPages some(store, slot, owner.collection);
         try {
