@@ -48,6 +48,11 @@ void ItemSum::add(std::string_view item, uint64_t number, uint64_t times) {
     sum_ += hash64(item, number) * times;
 }
 
+PageNumber bound_of(std::string_view root) {
+    constexpr size_t kBoundInRootAt = 9;
+    return load_le<PageNumber>(root.data() + kBoundInRootAt);
+}
+
 CountedTree::Top load_tree_top(std::string_view bytes) {
     ByteReader in(bytes);
     return {{in.fixed<PageNumber>(), in.fixed<uint64_t>()}, in.fixed<uint8_t>()};

@@ -62,6 +62,8 @@ class PageWalk {
     bool is_complete_ = true;
 };
 
+/// All page numbers of the root's value are below this.
+PageNumber bound_of(std::string_view root);
 /// Reads [top page 4][elements 8][height 1].
 CountedTree::Top load_tree_top(std::string_view bytes);
 

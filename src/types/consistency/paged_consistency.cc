@@ -19,11 +19,7 @@ namespace torc {
 namespace {
 namespace paged_consistency_cc {
 
-constexpr size_t kBoundAt = 9, kBehindBoundAt = 13;
-
-PageNumber bound_of(std::string_view root) {
-    return load_le<PageNumber>(root.data() + kBoundAt);
-}
+constexpr size_t kBehindBoundAt = 13;
 
 /// `size_of` returns the number of a page's elements, or nothing if the page is of another kind.
 template <class SizeOf>

@@ -15,7 +15,7 @@ namespace torc {
 namespace {
 namespace stream_consistency_cc {
 
-constexpr size_t kBoundAt = 9, kIdBytes = 16, kTimeBytes = 8, kNumberBytes = 4;
+constexpr size_t kIdBytes = 16, kTimeBytes = 8, kNumberBytes = 4;
 
 StreamId take_id(ByteReader& in) {
     return {in.fixed<uint64_t>(), in.fixed<uint64_t>()};
@@ -225,7 +225,7 @@ bool stream_pages_fit(std::string_view root, PageSet& pages) {
                            groups = in.bytes(group_bytes);
     const bool is_compact = name_bytes_and_flag >= kCompactFlag;
     EntryCheck entries(names, is_compact ? std::optional(in.fixed<uint64_t>()) : std::nullopt, last_id);
-    PageWalk walk(pages, load_le<PageNumber>(root.data() + kBoundAt));
+    PageWalk walk(pages, bound_of(root));
     return walk.list(root.substr(0, PagedList::kRecordBytes),
                      std::bind_front(&EntryCheck::accept, &entries)) &&
            groups_fit(groups, walk);
