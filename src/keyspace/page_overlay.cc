@@ -145,6 +145,8 @@ class PageOverlay::Set final : public PageSet {
         copy_of(change).clear();
     }
 
+    void throw_damaged() override { throw PageIsDamaged{}; }
+
     uint64_t random_seed() override {
         if (overlay_.luck == 0) overlay_.luck = thread_rng().next() | 1;
         return overlay_.luck;

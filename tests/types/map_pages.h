@@ -19,6 +19,7 @@ namespace torc {
 class MapPages final : public PageSet {
   public:
     struct Missing {};
+    struct Damaged {};
 
     uint64_t collection() const override { return 0x1122334455667788; }
     std::string_view read(PageNumber page) override { return at(page); }
@@ -31,6 +32,7 @@ class MapPages final : public PageSet {
         return changes_[page].emplace();
     }
     void erase(PageNumber page) override { changes_[page].reset(); }
+    void throw_damaged() override { throw Damaged{}; }
     uint64_t random_seed() override { return luck_; }
     bool is_at_hand(PageNumber page) override { return changes_.contains(page) || !cold_.contains(page); }
     void fetch_too(PageNumber page) override { ahead_.insert(page); }

@@ -56,6 +56,10 @@ void PrivatePages::erase(PageNumber page) {
     own_[page].reset();
 }
 
+void PrivatePages::throw_damaged() {
+    throw PageIsDamaged{};
+}
+
 uint64_t PrivatePages::random_seed() {
     return thread_rng().next() | 1;
 }

@@ -21,6 +21,7 @@ class PrivatePages final : public PageSet {
     std::string& edit(PageNumber page) override;
     std::string& make(PageNumber page) override;
     void erase(PageNumber page) override;
+    void throw_damaged() override;
     uint64_t random_seed() override;
     bool is_at_hand(PageNumber page) override;
     void fetch_too(PageNumber page) override;

@@ -143,6 +143,19 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         }
     }
 
+    /// As walk_pages() for all positions. Callers announce size() elements first, so it throws
+    /// (PageSet::throw_damaged) if the pages have fewer.
+    template <class Visit>
+    void walk_all_pages(const Visit& visit) const {
+        uint64_t found = 0;
+        bool goes_on = true;
+        walk_pages(0, kScanPlaces, [&](Bucket& bucket) {
+            found += bucket.size();
+            return goes_on = visit(bucket);
+        });
+        if (goes_on && found < elements_) pages_.throw_damaged();
+    }
+
     /// Calls visit(Bucket&, index) for one random element per entry of `places`, which are below size().
     /// Equal entries get the same element, and different ones get different elements.
     template <class Visit>
@@ -227,7 +240,10 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
                 throw;
             }
         };
+        uint64_t draws_until_check = 256 * (places.size() + 64);  // a sound collection needs far fewer
         const auto is_there = [&](const Found& drawn) {
+            // Drawing would never end if the pages lacked elements.
+            if (--draws_until_check == 0) walk_all_pages([](const Bucket&) { return true; });
             const Bucket bucket(read_drawn(drawn.page));
             return drawn.index < bucket.size() && counts(bucket, drawn.index);
         };
@@ -264,6 +280,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
                     pages_.fetch_too(next);
             ends.push_back(sum += Bucket(pages_.read(page)).size());
         }
+        if (sum < elements_) pages_.throw_damaged();
         std::vector<Found> found;
         for (const uint64_t place : places) {
             const auto end = std::upper_bound(ends.begin(), ends.end(), place);

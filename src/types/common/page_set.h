@@ -52,6 +52,8 @@ class PageSet {
         return splice(page, 0, 0, 0);
     }
     virtual void erase(PageNumber page) = 0;
+    /// For a container whose pages contradict its record. Throws what read() throws for a damaged page.
+    virtual void throw_damaged() = 0;
 
     /// Returns a random seed that stays the same when the command runs again, so that it needs the same
     /// pages.

@@ -22,6 +22,7 @@ class PageShare final : public PageSet {
         return all_.splice_all(number(page), edits);
     }
     void erase(PageNumber page) override { all_.erase(number(page)); }
+    void throw_damaged() override { all_.throw_damaged(); }
     uint64_t random_seed() override { return all_.random_seed(); }
     bool is_at_hand(PageNumber page) override { return all_.is_at_hand(number(page)); }
     void fetch_too(PageNumber page) override { all_.fetch_too(number(page)); }

@@ -18,6 +18,7 @@ class ReadOnlyPages : public PageSet {
     bool is_at_hand(PageNumber) override { return true; }
     void fetch_too(PageNumber) override {}
     uint64_t random_seed() override { return 1; }
+    void throw_damaged() override { throw Missing{}; }
 
     std::string& edit(PageNumber) override { refuse(); }
     std::string& make(PageNumber) override { refuse(); }

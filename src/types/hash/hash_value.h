@@ -96,7 +96,7 @@ class HashValue {
     /// Calls visit(const HashField&) for each field, in order.
     template <class Visit>
     void walk(const Visit& visit) const {
-        if (paged_ != nullptr) return walk_pages(0, kScanPlaces, visit);
+        if (paged_ != nullptr) return paged_->walk_all_pages(page_visitor(visit));
         walk_record(visit);
     }
     /// The fields at these places of walk(), in the order asked for. places[i] < size().
@@ -112,7 +112,7 @@ class HashValue {
         if (paged_ == nullptr)
             walk_record(visit_some);
         else
-            walk_pages(step.from, step.next == 0 ? kScanPlaces : step.next, visit_some);
+            paged_->walk_pages(step.from, step.next == 0 ? kScanPlaces : step.next, page_visitor(visit_some));
         return step.next;
     }
 
@@ -176,8 +176,8 @@ class HashValue {
     // ---- in pages
     using Pages = HashedPages<FieldPage>;
     template <class Visit>
-    void walk_pages(uint64_t from, uint64_t end, const Visit& visit) const {
-        paged_->walk_pages(from, end, [&](const FieldPage& page) {
+    auto page_visitor(const Visit& visit) const {
+        return [this, &visit](const FieldPage& page) {
             page.walk([&](const HashField& field) {
                 if (expiries_ == nullptr)
                     visit(field);
@@ -185,7 +185,7 @@ class HashValue {
                     visit(*live);
             });
             return true;
-        });
+        };
     }
     void open_pages(PageSet* pages, std::string_view record);
     std::string_view record_of_pages();

@@ -71,7 +71,7 @@ class SetValue {
     template <class Visit>
     void walk_while(const Visit& visit) {
         if (paged_ != nullptr)
-            paged_->walk_pages(0, kScanPlaces, [&](SetValue& page) { return page.walk_record(visit); });
+            paged_->walk_all_pages([&](SetValue& page) { return page.walk_record(visit); });
         else
             walk_record(visit);
     }

@@ -71,6 +71,25 @@ TEST(HashedPages, SplitNothingWithoutAChange) {
     EXPECT_GT(hash.state().pages, large_pages.state().pages);
 }
 
+TEST(HashedPages, ReportElementsThatTheirPagesLack) {
+    MapPages pages;
+    Pages hash(pages, kPageBytes);
+    for (int i = 0; i < 100; ++i) {
+        const std::string name = std::to_string(i);
+        hash.change(name, [&](FieldPage& page) { return page.put(name, "value"); });
+    }
+    const auto go_on = [](FieldPage&) { return true; };
+    const auto ignore = [](FieldPage&, uint64_t) {};
+    hash.walk_all_pages(go_on);
+    for (PageNumber page = 0; page < hash.state().pages; ++page) pages.write(page, FieldPage({}).bytes());
+
+    EXPECT_THROW(hash.walk_all_pages(go_on), MapPages::Damaged);
+    for (const size_t count : {1, 2, 99})
+        EXPECT_THROW(hash.choose(std::vector<uint64_t>(count, 50), ignore), MapPages::Damaged) << count;
+    hash.walk_all_pages([](FieldPage&) { return false; });
+    EXPECT_TRUE(contents(hash).empty());
+}
+
 TEST(HashedPages, DoWhatAMapDoes) {
     for (uint64_t seed = 1; seed <= 5; ++seed) {
         Rng random(seed);
