@@ -93,7 +93,8 @@ class PageOverlay::Set final : public PageSet {
     std::string& make(PageNumber page) override {
         PageChange* change = find(page);
         if (change == nullptr) {
-            const Entry* const entry = resident(page);
+            const Entry* entry = resident(page);
+            if (entry == nullptr) entry = load_stray(page);
             change = entry != nullptr ? &add(page, entry->record, entry->hash)
                                       : &add(page, nullptr, hash_of(page));
         }
@@ -454,6 +455,18 @@ class PageOverlay::Set final : public PageSet {
         const Lookup found = look_up(page);
         if (found.state == Lookup::State::absent) throw PageIsDamaged{};
         return cache(page, fetch(page, found.address), hash_of(page));
+    }
+
+    /// Damage can leave a page that its root doesn't count. If that is cold, a new page with its number would
+    /// be in the index twice. Returns null if there is none. A page in a table isn't read: the new one
+    /// hides it, and only the count of pages is too high until the next start.
+    Entry* load_stray(PageNumber page) {
+        Store& store = overlay_.store_;
+        if (!store.has_cold(db_, shard_of(slot_))) return nullptr;
+        const Lookup found = look_up(page);
+        if (found.state != Lookup::State::cold || found.address.is_in_table()) return nullptr;
+        (void)load_in_place(store, db_, PageName(collection_, page).ref(slot_, seed_));
+        return resident(page);
     }
 
     Lookup look_up(PageNumber page) {

@@ -205,6 +205,33 @@ TEST_F(PageOverlayTest, SeesPagesThatAnotherThreadHasMoved) {
     }
 }
 
+TEST_F(PageOverlayTest, ANewPageReplacesAColdOneWithItsNumber) {
+    const auto with_pages = [&](const auto& use) {
+        const std::lock_guard guard(store_->shard_lock(shard_of(kSlot)));
+        store_->begin(batch_, clock_.now_ms);
+        PageOverlay overlay(*store_, batch_, now_ms_);
+        overlay.cold.read_in_place = true;
+        use(overlay.open(0, kSlot, kCollection));
+        overlay.store();
+        store_->commit(batch_);
+    };
+    open(true);
+    PageNumber page = 0;
+    for (const bool is_in_table : {false, true}) {
+        SCOPED_TRACE(is_in_table);
+        with_pages([&](PageSet& pages) { pages.write(page, "stray"); });
+        ASSERT_TRUE(!is_in_table || store_->merge_all(false));
+        reopen();
+        ASSERT_TRUE(store_->settle_shard(shard_of(kSlot)));
+        with_pages([&](PageSet& pages) { pages.write(page, "new"); });
+        EXPECT_EQ(store_->db_size(pages_of(0)), page + (is_in_table ? 2 : 1));
+        ASSERT_TRUE(store_->merge_all(false));
+        reopen();
+        with_pages([&](PageSet& pages) { EXPECT_EQ(pages.read(page), "new"); });
+        EXPECT_EQ(store_->db_size(pages_of(0)), ++page);
+    }
+}
+
 TEST_F(PageOverlayTest, PrefetchingPassesByColdPages) {
     open(true);
     for (const bool is_cold : {false, true}) {

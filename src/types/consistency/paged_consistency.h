@@ -20,7 +20,7 @@ namespace torc {
 bool pages_fit_root(ValueType type, std::string_view root, PageSet& pages);
 
 /// Erases the pages that follow those which `root` counts, up to the first 64 absent ones in a row. A newer
-/// root had added them, or their deletion is lost. A command that adds a page relies on its absence.
+/// root had added them, or their deletion is lost. Deleting the key would not free them.
 void erase_stray_pages(ValueType type, std::string_view root, PageSet& pages);
 
 }  // namespace torc
