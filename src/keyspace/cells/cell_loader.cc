@@ -31,7 +31,7 @@ struct Plain {
     bool cold = false;
 };
 
-/// A collection in pages.
+/// A value in pages.
 struct Large {
     DbId db = 0;  // physical
     std::string key;
@@ -78,7 +78,7 @@ class Loader {
         } else if (record.type == ValueType::cell) {
             count(key, record.value);
         } else {
-            if (record.type != kLargeString && page_owner(record.type, record.value))
+            if (page_owner(record.type, record.value))
                 large_.push_back({db, std::string(record.key), record.type, std::string(record.value)});
             plain_.push_back({db, std::string(record.key), address, true});
         }
@@ -105,7 +105,7 @@ class Loader {
     /// What a node without a cluster has written. Only when all of it can be taken: half of it would fit neither.
     void adopt_found() {
         for (const Large& large : std::exchange(large_, {}))
-            if (trouble) trouble = check_weight(large);
+            if (trouble) trouble = check_convertible(large);
         // A cell's name may be the key of a plain record in physical database 0, which must have moved away
         // by then. That key is at least as long as the cell's own.
         std::ranges::stable_sort(plain_, {}, [](const Plain& plain) {
@@ -207,8 +207,8 @@ class Loader {
         }
     }
 
-    Result<void> check_weight(const Large& large) {
-        if (is_module_type(large.type)) return {};
+    /// Fails if a page can't be read, or if a collection is too large.
+    Result<void> check_convertible(const Large& large) {
         const KeyRef key = make_key_ref(large.key, store_.hash_seed());
         const std::lock_guard guard(store_.shard_lock(key.shard()));
         const uint64_t collection = page_owner(large.type, large.record)->collection;
@@ -217,13 +217,22 @@ class Loader {
         WriteBatch batch;
         PageOverlay overlay(store_, batch, now_ms_);
         overlay.cold.read_in_place = true;
+        PageSet& pages = overlay.open(home.db, home.slot, collection);
         uint64_t weight = 0;
         try {
-            const Elements elements(large.type, large.record, &overlay.open(home.db, home.slot, collection));
+            if (large.type == kLargeString || is_module_type(large.type)) {
+                const LargeString text(pages, large.record);
+                (void)text.copy(0, text.size());
+                return {};
+            }
+            const Elements elements(large.type, large.record, &pages);
             for (const Element& element : elements.all())
                 weight += element.name.size() + element.value.size() + kElementWeight;
         } catch (const PageIsDamaged&) {
-            return fail(ErrorKind::corrupt, "A page of key '" + large.key + "' is damaged; see `torc check`");
+            return fail(ErrorKind::refused,
+                        fmt::format("A page of key '{}' is damaged: start with cluster-enabled no, and "
+                                    "delete or replace the key",
+                                    large.key));
         }
         if (weight <= kMostAdoptedBytes) return {};
         return fail(ErrorKind::refused,
@@ -246,7 +255,11 @@ class Loader {
         WriteBatch batch;
         store_.begin(batch, now_ms_);
         if (const auto owner = page_owner(found.record->type(), found.record->value())) {
-            leave_pages(batch, plain.db, key, found.record, *owner);
+            try {
+                leave_pages(batch, plain.db, key, found.record, *owner);
+            } catch (const PageIsDamaged&) {
+                return fail(ErrorKind::corrupt, "A page of key '" + plain.key + "' can't be read");
+            }
             store_.commit(batch);
             return adopt({plain.db, plain.key, plain.address, false});
         }

@@ -38,6 +38,19 @@ class Loading : public ClusterFixture {
         }
         EXPECT_EQ(client("GET counter"), "$1\r\n1\r\n");
     }
+    void erase_first_page(std::string_view name) {
+        Store& store = *node->core().store;
+        const KeyRef key = make_key_ref(name, store.hash_seed());
+        const std::lock_guard guard(store.shard_lock(key.shard()));
+        const Record& root = *store.lookup(0, key).record;
+        const PageName first(page_owner(root.type(), root.value()).value().collection, 0);
+        const KeyRef page = first.ref(key.slot, store.hash_seed());
+        WriteBatch batch;
+        store.begin(batch, clock.wall_ms());
+        store.erase(batch, pages_of(0), page, store.lookup(pages_of(0), page).record,
+                    Store::Removal::deleted);
+        store.commit(batch);
+    }
     /// Opens and loads without expecting anything.
     Result<void> try_start() {
         config = std::make_unique<Config>();
@@ -201,6 +214,27 @@ TEST_F(Loading, CollectionsComeAlongAlsoThoseInPages) {
               ":600\r\n:600\r\n:600\r\n:600\r\n");
     EXPECT_EQ(again("ZRANK large-zset element599\nLINDEX large-list 599"), ":599\r\n$10\r\nelement599\r\n");
     stop_cluster();
+}
+
+TEST_F(Loading, AValueThatLacksAPageIsRefusedBeforeAnythingIsConverted) {
+    const std::string long_text(30000, 'x');
+    for (const std::string& fill : {std::string("SETRANGE large 30000 end"), "RPUSH large a " + long_text,
+                                    "JSON.SET large $ '\"" + long_text + "\"'",
+                                    std::string("BF.RESERVE large 0.001 100000")}) {
+        SCOPED_TRACE(fill.substr(0, 10));
+        disk = std::make_unique<SimDisk>(7);
+        start();
+        connect()("SET small v\n" + fill);
+        erase_first_page("large");
+        stop();
+        const auto started = try_start();
+        ASSERT_FALSE(started);
+        EXPECT_THAT(started.error().message, HasSubstr("A page of key 'large' is damaged"));
+        stop();
+        start();
+        EXPECT_EQ(connect()("GET small"), "$1\r\nv\r\n");
+        stop();
+    }
 }
 
 TEST_F(Loading, SwappedDatabasesKeepTheirNumbers) {
