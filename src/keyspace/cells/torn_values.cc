@@ -50,22 +50,28 @@ class PassingPages final : public ReadOnlyPages {
     bool has_met_io_error_ = false;
 };
 
+/// Asks check(type, root, pages) about the value. For a cell, it asks about the elements and their history.
+template <class Check>
+bool holds_for_each_structure(ValueType type, std::string_view root, PageSet& pages, const Check& check) {
+    if (type != ValueType::cell) return check(type, root, pages);
+    const Cell cell = decode_valid_cell(root);
+    CellPages shares(pages);
+    if (const auto string = read_string_head(cell))
+        return check(type_by_layout(string->record), string->record, shares.elements);
+    const CollectionHead head = *read_collection(cell.collections[0]);
+    ElementHistory history(head, cell_weight(root), shares.history);
+    return check(head.type, head.record, shares.elements) &&
+           check(history.record_type(), history.record(), shares.history);
+}
+
 bool erase_strays_and_check(ValueType type, std::string_view root, PageSet& pages) {
     erase_stray_pages(type, root, pages);
     return pages_fit_root(type, root, pages);
 }
 
 std::string renamed_root(ValueType type, std::string root, uint64_t collection) {
-    if (type != ValueType::cell) {
-        name_pages(root, collection);
-        return root;
-    }
-    const auto string = read_string_head(decode_valid_cell(root));
-    if (!string) return renamed_head(root, collection);
-    // Both hold the collection's id after their first byte.
-    for (const auto at :
-         {string->record.data() - root.data(), std::ssize(root) - ptrdiff_t{PageOwner::kBytes}})
-        store_le(root.data() + at + 1, collection);
+    if (type == ValueType::cell) return renamed_head(root, collection);
+    name_pages(root, collection);
     return root;
 }
 
@@ -102,6 +108,7 @@ class TornValueSearch {
         std::vector<Root> roots;
         note(KeyCursor(store_, place.db).walk_slot(place.slot, [&](const WalkedKey& key) {
             if (!key.is_sound() || !page_owner(key.type, key.value)) return;
+            if (key.type == ValueType::cell && cluster_ == nullptr) return;
             const bool is_newer = key.stored != nullptr && key.stored->lsn > lost_after_;
             roots.push_back({std::string(key.key), key.type, std::string(key.value), is_newer});
         }));
@@ -115,9 +122,8 @@ class TornValueSearch {
         std::unique_lock home_lock(store_.shard_lock(shard_of(home.slot)), std::defer_lock);
         if (shard_of(home.slot) != shard_of(place.slot)) home_lock.lock();
         PassingPages pages(store_, home, collection);
-        const bool torn = root.type == ValueType::cell
-                              ? is_torn_cell(place.slot, root, pages)
-                              : !erase_strays_and_check(root.type, root.bytes, pages);
+        const bool torn = !holds_for_each_structure(root.type, root.bytes, pages, erase_strays_and_check) ||
+                          prefers_other_copy(place.slot, root);
         if (pages.has_met_io_error()) note(fail(ErrorKind::io, "a page of a large value can't be read"));
         for (const PageNumber page : pages.erased()) erase_page(home, PageName(collection, page));
         return torn;
@@ -141,25 +147,14 @@ class TornValueSearch {
         has_changed_ = true;
     }
 
-    bool is_torn_cell(SlotId slot, const Root& root, PageSet& pages) {
-        if (cluster_ == nullptr) return false;
+    /// True for a cell that may have an older page, if another node has a copy.
+    bool prefers_other_copy(SlotId slot, const Root& root) {
+        if (root.type != ValueType::cell) return false;
         const KeyRef key = make_key_ref(root.key, slot, store_.hash_seed());
-        const bool has_other_copy =
-            !CellStore(store_, *cluster_).is_only_copy(*cluster_->topology()->ring, key);
-        const Cell cell = decode_valid_cell(root.bytes);
-        CellPages shares(pages);
-        if (const auto string = read_string_head(cell)) {
-            // The digest doesn't cover a string's bytes, so nothing shows whether a change is missing.
-            return (has_other_copy && root.is_newer_than_loss) ||
-                   !erase_strays_and_check(type_by_layout(string->record), string->record, shares.elements);
-        }
-        const CollectionHead head = *read_collection(cell.collections[0]);
-        const bool is_ordered = head.type == ValueType::list || head.type == ValueType::stream;
-        const std::string dots(ElementHistory(head, cell_weight(root.bytes), shares.history).record());
-        return !erase_strays_and_check(head.type, head.record, shares.elements) ||
-               !erase_strays_and_check(is_ordered ? ValueType::list : ValueType::hash, dots,
-                                       shares.history) ||
-               (has_other_copy && has_damaged_pages(store_, slot, root.bytes));
+        if (CellStore(store_, *cluster_).is_only_copy(*cluster_->topology()->ring, key)) return false;
+        // The digest doesn't cover a string's bytes, so nothing shows whether a change is missing.
+        if (read_string_head(decode_valid_cell(root.bytes))) return root.is_newer_than_loss;
+        return has_damaged_pages(store_, slot, root.bytes);
     }
 
     /// The root gets a collection id that no page has. That frees the old pages in the background.
@@ -184,6 +179,10 @@ class TornValueSearch {
 };
 
 }  // namespace
+
+bool is_torn_value(ValueType type, std::string_view root, PageSet& pages) {
+    return !holds_for_each_structure(type, root, pages, pages_fit_root);
+}
 
 Result<void> give_up_torn_values(const LoadedDirectory& loaded, std::optional<Lsn> lost_after,
                                  int64_t now_ms) {

@@ -3,17 +3,23 @@
 // pages. The value therefore loses all its pages: a single server then answers -CORRUPT, and a cluster node
 // fetches it from the other replicas.
 //
-// Thread rule: once at the start, before anything else uses the store.
+// Thread rule: give_up_torn_values() runs once at the start, before anything else uses the store.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "engine/store.h"
 #include "keyspace/cluster_state/cluster_core.h"
+#include "types/common/page_set.h"
 
 namespace torc {
+
+/// True if the pages don't fit the root (pages_fit_root), which may also be the head of a cell. It only
+/// reads.
+bool is_torn_value(ValueType type, std::string_view root, PageSet& pages);
 
 struct LoadedDirectory {
     Store& store;

@@ -70,6 +70,7 @@ class ElementHistory {
     const HistoryLedger& ledger() const { return ledger_; }
     /// The record that names the pages of the entries.
     std::string_view record() { return by_name_ ? by_name_->bytes() : in_order_.bytes(); }
+    ValueType record_type() const { return by_name_ ? ValueType::hash : ValueType::list; }
     /// Replaces `out` by the collection as a cell has it, around the record that commands see.
     void write(std::string& out, std::string_view elements_record);
 

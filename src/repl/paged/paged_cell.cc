@@ -161,15 +161,22 @@ void encode_collection_head(std::string& out, Cell& cell, ElementHistory& histor
 }
 
 std::string renamed_head(std::string_view head, uint64_t collection) {
-    const CollectionHead paged = *read_collection(decode_valid_cell(head).collections[0]);
+    std::string renamed(head);
+    // Each record that names the pages holds the collection's number after its first byte.
+    const auto rename = [&](const char* record) {
+        store_le(renamed.data() + (record - head.data()) + 1, collection);
+    };
+    rename(head.end() - PageOwner::kBytes);
+    const Cell cell = decode_valid_cell(head);
+    if (const auto string = read_string_head(cell)) {
+        rename(string->record.data());
+        return renamed;
+    }
+    const CollectionHead paged = *read_collection(cell.collections[0]);
     const PageViews none;
     ViewedPages pages(none);
-    const size_t history_bytes = ElementHistory(paged, cell_weight(head), pages).record().size();
-    std::string renamed(head);
-    // Both records hold the collection's number after their first byte.
-    for (const char* const owner :
-         {paged.record.data(), paged.dots.end() - history_bytes, head.end() - PageOwner::kBytes})
-        store_le(renamed.data() + (owner - head.data()) + 1, collection);
+    rename(paged.record.data());
+    rename(paged.dots.end() - ElementHistory(paged, cell_weight(head), pages).record().size());
     return renamed;
 }
 

@@ -75,7 +75,7 @@ std::optional<std::string> whole_cell(std::string_view head, const PageViews& pa
 
 /// Replaces `out`. `record`: names the pages of the elements.
 void encode_collection_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record);
-/// A collection's head for a copy of its pages under another number.
+/// The head of a collection or string for a copy of its pages under another number.
 std::string renamed_head(std::string_view head, uint64_t collection);
 
 /// A command has changed the pages of the elements.

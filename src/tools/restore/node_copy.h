@@ -36,6 +36,9 @@ class NodeCopy {
     /// Opening writes a few small files into the directory. Only keys of these shards may be asked for.
     static Result<std::unique_ptr<NodeCopy>> open(const std::string& directory, ShardRange shards = {});
 
+    /// True if the node's files were damaged before the backup, so that large values may be torn.
+    bool had_damage = false;
+
     Store& store() { return *store_; }
     /// The number by which clients selected this physical database.
     unsigned logical_db(DbId physical) const { return logical_[physical]; }

@@ -71,7 +71,7 @@ Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scra
         });
         if (!log) return fail(log.error());
         keys.last_change_ = std::max(keys.last_change_, log->manifest.highest_lsn);
-        keys.note_damage(node.files);
+        keys.had_damage_.push_back(keys.note_damage(node.files));
         log->weights.add_bytes_to(bytes, log->manifest);
         keys.logs_.push_back(std::move(*log));
     }
@@ -109,20 +109,25 @@ Result<void> PastKeys::open_part(size_t part) {
             if (auto sliced = slice_log(log, parts_[part], directory); !sliced) return sliced;
         auto copy = NodeCopy::open(directory, parts_[part]);
         if (!copy) return fail(copy.error());
+        (*copy)->had_damage = had_damage_[nodes_.size()];
         nodes_.push_back(std::move(*copy));
     }
     open_part_ = part;
     return {};
 }
 
-void PastKeys::note_damage(const MomentFiles& files) {
+/// Returns true if a file has damage.
+bool PastKeys::note_damage(const MomentFiles& files) {
+    bool has_damage = false;
     const auto note = [&](const MomentFile& file) {
+        has_damage |= file.has_damage;
         if (file.has_damage)
             losses_.insert(file.path + (file.bytes == 0 ? ": it was missing on the node"
                                                         : ": it was already damaged on the node"));
     };
     std::ranges::for_each(files.base_files, note);
     std::ranges::for_each(files.log, note, &MomentSegment::file);
+    return has_damage;
 }
 
 Result<void> PastKeys::choose_replicas_for_groups(const RestorePlan& plan) {

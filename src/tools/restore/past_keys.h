@@ -72,7 +72,7 @@ class PastKeys {
     using Reported = std::array<uint64_t, kShards>;
     static constexpr size_t kNone = SIZE_MAX;
 
-    void note_damage(const MomentFiles& files);
+    bool note_damage(const MomentFiles& files);
     Result<void> choose_replicas_for_groups(const RestorePlan& plan);
     Result<void> read_lock_tables();
     /// For a cluster. It leaves out pending changes.
@@ -87,7 +87,8 @@ class PastKeys {
     Result<void> walk_node(size_t index, const KeyFilter& filter, const Visit& visit,
                            const Progress& progress);
 
-    std::vector<CutLog> logs_;  // by node
+    std::vector<CutLog> logs_;  // by node, as is the next
+    std::vector<bool> had_damage_;
     std::vector<ShardRange> parts_;
     size_t open_part_ = kNone;
     std::vector<std::unique_ptr<NodeCopy>> nodes_;  // with the open part

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "keyspace/cells/torn_values.h"
 #include "keyspace/stored_pages.h"
 #include "repl/paged/paged_cell.h"
 #include "types/hash/hash_value.h"
@@ -19,6 +20,13 @@ std::optional<StoredPages> pages_of_copy(const KeyCopy& copy) {
     Store& store = copy.node->store();
     const PagePlace home = store.home_of_pages({copy.db, copy.slot}, owner->collection);
     return std::optional<StoredPages>(std::in_place, store, home.slot, owner->collection, nullptr, home.db);
+}
+
+bool is_unusable(const KeyCopy& copy) {
+    if (copy.is_damaged || (copy.type == ValueType::cell && !CellView::parse(copy.value))) return true;
+    if (!copy.node->had_damage) return false;
+    std::optional<StoredPages> pages = pages_of_copy(copy);
+    return pages && is_torn_value(copy.type, copy.value, *pages);
 }
 
 bool has_passed(int64_t expire_at_ms, int64_t ms) {
@@ -114,9 +122,9 @@ PastValue past_value_of(const StoredKey& key, PageSet* pages, const ValueTerms& 
 }
 
 PastValue past_value_of(std::vector<KeyCopy> copies, const ValueTerms& terms) {
-    std::erase_if(copies, [](const KeyCopy& copy) {
-        return copy.is_damaged || (copy.type == ValueType::cell && !CellView::parse(copy.value));
-    });
+    std::erase_if(copies, is_unusable);
+    // Such a node's copy may have an older page that no check notices.
+    std::ranges::stable_partition(copies, [](const KeyCopy& copy) { return !copy.node->had_damage; });
     // As a rule one copy has all that the others have, and only its pages need be read.
     for (const KeyCopy& copy : copies) {
         if (!std::ranges::all_of(copies, [&](const KeyCopy& other) { return includes_copy(copy, other); }))

@@ -36,7 +36,8 @@ struct ValueTerms {
 /// sound string that is still present.
 bool take_plain_string(const RecordView& record, const ValueTerms& terms, PastValue& into);
 
-/// Cells are merged as replicas merge them, and damaged copies are passed over. `copies` must not be empty.
+/// Cells are merged as replicas merge them, and damaged or torn copies are passed over. `copies` must not be
+/// empty.
 PastValue past_value_of(std::vector<KeyCopy> copies, const ValueTerms& terms);
 /// For a value that isn't a cell. `pages` may be null if it has none.
 PastValue past_value_of(const StoredKey& key, PageSet* pages, const ValueTerms& terms);

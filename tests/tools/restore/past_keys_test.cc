@@ -2,8 +2,10 @@
 
 #include "cluster/wire/cell_name.h"
 #include "keyspace/entries/position_records.h"
+#include "keyspace/page_overlay.h"
 #include "repl/cell/cell.h"
 #include "tests/tools/restore/logged_node.h"
+#include "types/list/list_value.h"
 
 namespace torc {
 namespace {
@@ -53,6 +55,29 @@ TEST(PastKeysOfAServer, AreTheSameInParts) {
     EXPECT_EQ(past.keys->parts(), 5U);
     EXPECT_EQ(past.strings(),
               (Shown{{"2:merged", "1"}, {"2:empty", ""}, {"2:long", std::string(5000, 'x')}}));
+}
+
+TEST(PastKeysOfAServer, AreDamagedIfTheNodesDamageHasTornThem) {
+    LoggedNode node;
+    const auto write_list = [&](std::string_view key, bool is_torn) {
+        PageOverlay overlay(*node.store, node.batch, node.clock.now_ms);
+        PageSet& pages = overlay.create(0, key_slot(key));
+        ListValue list;
+        list.move_to_pages(pages);
+        list.push_back("first");
+        const std::string older_page(pages.read(0));
+        list.push_back("second");
+        node.put(key, list.bytes(), ValueType::list);
+        if (is_torn) pages.write(0, older_page);
+        overlay.store();
+    };
+    node.frame([&] { write_list("torn", true); });
+    node.frame([&] { write_list("sound", false); });
+    PlannedNode backup = node.backup();
+    backup.files.log.back().file.has_damage = true;
+    const auto values = OpenedPast(plan_of(kEndOfLog, {backup})).values();
+    EXPECT_EQ(values.at("0:torn").state, PastValue::State::damaged);
+    EXPECT_EQ(values.at("0:sound").state, PastValue::State::present);
 }
 
 /// Two nodes own every shard. The third is a member that owns none, as a fallback replica is for a key.
