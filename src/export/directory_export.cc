@@ -11,6 +11,7 @@
 #include "export/cluster_data.h"
 #include "export/function_file.h"
 #include "export/snapshot.h"
+#include "keyspace/cells/sorted_set_repair.h"
 #include "keyspace/cells/torn_values.h"
 #include "keyspace/page_snapshots.h"
 
@@ -43,7 +44,8 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     Store::Options options;
     options.directory = directory;
     options.databases = *databases;
-    options.all_types = false;  // nothing is written, so the directory keeps its format version
+    options.all_types = false;    // nothing is written, so the directory keeps its format version
+    options.log_enabled = false;  // corrections to values stay in memory
     const auto store = Store::open(disk, system_clock(), options);
     if (!store) return fail(store.error());
     const auto loaded = (*store)->load();
@@ -51,9 +53,10 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     if (holds_only_cells(**store, *databases)) return refuse_cluster_node(directory);
 
     const int64_t now_ms = system_clock().wall_ms();
-    if (auto checked = give_up_torn_values({**store, nullptr, disk, directory}, loaded->lost_after, now_ms);
-        !checked)
+    const LoadedDirectory data{**store, nullptr, disk, directory};
+    if (auto checked = give_up_torn_values(data, loaded->lost_after, now_ms); !checked)
         return fail(checked.error());
+    if (needs_sorted_set_repair(disk, directory)) repair_sorted_sets(data, now_ms);
     out.begin(now_ms);
     for (const std::string& source : *functions) out.add_function(source);
     const auto pages = std::make_unique<PageSnapshots>();

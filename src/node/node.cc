@@ -24,6 +24,7 @@
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cells/misplaced_cells.h"
+#include "keyspace/cells/sorted_set_repair.h"
 #include "keyspace/cells/torn_values.h"
 #include "keyspace/entries/damaged_copy.h"
 #include "node/coordinator.h"
@@ -435,6 +436,10 @@ Result<void> Node::apply_log_setting() {
 Result<void> Node::load() {
     if (core_->environment.allocator_use)
         core_->base_memory_bytes = core_->environment.allocator_use().allocated;
+    const LoadedDirectory data{*core_->store, core_->cluster.get(), core_->environment.disk,
+                               core_->config.text("dir")};
+    const bool needs_repair = needs_sorted_set_repair(data.disk, data.path);
+    if (needs_repair) mark_upgrade(data.disk, data.path);
     const auto report = core_->store->load();
     if (!report) return fail(report.error());
     const auto databases = static_cast<unsigned>(core_->config.live.databases.load());
@@ -448,10 +453,9 @@ Result<void> Node::load() {
         notify_log_progress(core->workers_mutex, core->workers);
         if (core->cluster != nullptr) core->cluster->groups->on_log_progress();
     });
-    const LoadedDirectory data{*core_->store, core_->cluster.get(), core_->environment.disk,
-                               core_->config.text("dir")};
     const int64_t now_ms = core_->environment.clock.wall_ms();
     if (auto checked = give_up_torn_values(data, report->lost_after, now_ms); !checked) return checked;
+    if (needs_repair) repair_sorted_sets(data, now_ms);
     start_maintenance();
     core_->loaded_keys = report->keys;
     if (core_->cluster != nullptr) {

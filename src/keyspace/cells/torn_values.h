@@ -8,11 +8,9 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
 
-#include "engine/store.h"
-#include "keyspace/cluster_state/cluster_core.h"
+#include "keyspace/cells/large_value_walk.h"
 #include "types/common/page_set.h"
 
 namespace torc {
@@ -20,13 +18,6 @@ namespace torc {
 /// True if the pages don't fit the root (pages_fit_root), which may also be the head of a cell. It only
 /// reads.
 bool is_torn_value(ValueType type, std::string_view root, PageSet& pages);
-
-struct LoadedDirectory {
-    Store& store;
-    ClusterCore* cluster;  // null on a single server
-    Disk& disk;
-    std::string path;
-};
 
 /// Reads all keys and pages if recovery has found a loss (RecoveryReport::lost_after), or if the directory
 /// has the mark of one. A single server then removes the mark. If a read fails, a cluster node gets that

@@ -25,6 +25,7 @@ struct CutLog {
     ShardWeights weights;
     /// The shard of a renamed key, and the shard that has its pages. It may include keys that are gone.
     std::set<std::pair<ShardId, ShardId>> homes;
+    bool had_damage = false;  // the node's files were damaged before the backup
 };
 
 /// Verifies the files, and keeps every frame whose last LSN is at most `cut`. `directory` must not exist.

@@ -23,7 +23,8 @@ void sort_offsets(std::vector<uint32_t>& offsets) {
 
 }  // namespace
 
-Result<std::unique_ptr<NodeCopy>> NodeCopy::open(const std::string& directory, ShardRange shards) {
+Result<std::unique_ptr<NodeCopy>> NodeCopy::open(const std::string& directory, ShardRange shards,
+                                                 PossibleFaults faults) {
     Store::Options options;
     options.directory = directory;
     options.all_types = false;  // nothing is written
@@ -32,7 +33,7 @@ Result<std::unique_ptr<NodeCopy>> NodeCopy::open(const std::string& directory, S
     const auto report = (*store)->load();
     if (!report) return fail(report.error());
 
-    std::unique_ptr<NodeCopy> copy(new NodeCopy(std::move(*store), shards));
+    std::unique_ptr<NodeCopy> copy(new NodeCopy(std::move(*store), shards, faults));
     if (report->unreadable_ranges != 0)
         copy->loss_ =
             report->messages.empty() ? directory + ": records are unreadable" : report->messages.back();

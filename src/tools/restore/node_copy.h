@@ -14,6 +14,7 @@
 
 #include "base/result.h"
 #include "engine/key_cursor.h"
+#include "keyspace/stored_pages.h"
 #include "tools/restore/shard_weights.h"
 
 namespace torc {
@@ -29,16 +30,22 @@ struct KeyCopy {
     std::string value;
     int64_t expire_at_ms = kNoExpiry;
     bool is_damaged = false;
+    PageCopies repaired_pages = {};  // they replace those of the node
+};
+
+/// What may be wrong with a node's large values although their records are intact.
+struct PossibleFaults {
+    bool torn_values = false;         // keyspace/cells/torn_values.h
+    bool broken_sorted_sets = false;  // keyspace/cells/sorted_set_repair.h
 };
 
 class NodeCopy {
   public:
     /// Opening writes a few small files into the directory. Only keys of these shards may be asked for.
-    static Result<std::unique_ptr<NodeCopy>> open(const std::string& directory, ShardRange shards = {});
+    static Result<std::unique_ptr<NodeCopy>> open(const std::string& directory, ShardRange shards = {},
+                                                  PossibleFaults faults = {});
 
-    /// True if the node's files were damaged before the backup, so that large values may be torn.
-    bool had_damage = false;
-
+    const PossibleFaults& possible_faults() const { return faults_; }
     Store& store() { return *store_; }
     /// The number by which clients selected this physical database.
     unsigned logical_db(DbId physical) const { return logical_[physical]; }
@@ -55,7 +62,8 @@ class NodeCopy {
     std::optional<KeyCopy> find(DbId db, SlotId slot, std::string_view name);
 
   private:
-    NodeCopy(std::unique_ptr<Store> store, ShardRange shards) : store_(std::move(store)), shards_(shards) {}
+    NodeCopy(std::unique_ptr<Store> store, ShardRange shards, PossibleFaults faults)
+        : store_(std::move(store)), shards_(shards), faults_(faults) {}
 
     struct IndexedKeys {
         std::vector<RecordView> in_memory;  // those that the store has rebuilt from deltas
@@ -70,6 +78,7 @@ class NodeCopy {
 
     std::unique_ptr<Store> store_;
     ShardRange shards_;
+    PossibleFaults faults_;
     std::array<unsigned, 256> logical_{};
     std::string loss_;
 };

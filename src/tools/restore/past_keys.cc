@@ -10,6 +10,7 @@
 #include "cluster/wire/cell_name.h"
 #include "cluster/wire/slots.h"
 #include "consensus/position.h"
+#include "keyspace/cells/sorted_set_repair.h"
 #include "keyspace/entries/position_records.h"
 #include "tools/restore/log_slice.h"
 
@@ -71,7 +72,7 @@ Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scra
         });
         if (!log) return fail(log.error());
         keys.last_change_ = std::max(keys.last_change_, log->manifest.highest_lsn);
-        keys.had_damage_.push_back(keys.note_damage(node.files));
+        log->had_damage = keys.note_damage(node.files);
         log->weights.add_bytes_to(bytes, log->manifest);
         keys.logs_.push_back(std::move(*log));
     }
@@ -107,9 +108,9 @@ Result<void> PastKeys::open_part(size_t part) {
         const std::string directory = parts_.size() == 1 ? log.directory : log.directory + "-part";
         if (parts_.size() > 1)
             if (auto sliced = slice_log(log, parts_[part], directory); !sliced) return sliced;
-        auto copy = NodeCopy::open(directory, parts_[part]);
+        const PossibleFaults faults{log.had_damage, may_have_broken_sorted_sets(log.manifest)};
+        auto copy = NodeCopy::open(directory, parts_[part], faults);
         if (!copy) return fail(copy.error());
-        (*copy)->had_damage = had_damage_[nodes_.size()];
         nodes_.push_back(std::move(*copy));
     }
     open_part_ = part;

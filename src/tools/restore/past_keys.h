@@ -87,8 +87,7 @@ class PastKeys {
     Result<void> walk_node(size_t index, const KeyFilter& filter, const Visit& visit,
                            const Progress& progress);
 
-    std::vector<CutLog> logs_;  // by node, as is the next
-    std::vector<bool> had_damage_;
+    std::vector<CutLog> logs_;  // by node
     std::vector<ShardRange> parts_;
     size_t open_part_ = kNone;
     std::vector<std::unique_ptr<NodeCopy>> nodes_;  // with the open part

@@ -1,8 +1,10 @@
 #include "tools/restore/past_value.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 
+#include "keyspace/cells/sorted_set_repair.h"
 #include "keyspace/cells/torn_values.h"
 #include "keyspace/stored_pages.h"
 #include "repl/paged/paged_cell.h"
@@ -19,12 +21,31 @@ std::optional<StoredPages> pages_of_copy(const KeyCopy& copy) {
     if (!owner) return std::nullopt;
     Store& store = copy.node->store();
     const PagePlace home = store.home_of_pages({copy.db, copy.slot}, owner->collection);
-    return std::optional<StoredPages>(std::in_place, store, home.slot, owner->collection, nullptr, home.db);
+    return std::optional<StoredPages>(std::in_place, store, home.slot, owner->collection,
+                                      &copy.repaired_pages, home.db);
 }
 
-bool is_unusable(const KeyCopy& copy) {
-    if (copy.is_damaged || (copy.type == ValueType::cell && !CellView::parse(copy.value))) return true;
-    if (!copy.node->had_damage) return false;
+bool is_unreadable(const KeyCopy& copy) {
+    return copy.is_damaged || (copy.type == ValueType::cell && !CellView::parse(copy.value));
+}
+
+void repair_if_sorted_set(KeyCopy& copy) {
+    if (!copy.node->possible_faults().broken_sorted_sets) return;
+    std::optional<StoredPages> stored = pages_of_copy(copy);
+    if (!stored) return;
+    ChangedPages pages(*stored, page_owner(copy.type, copy.value)->collection);
+    if (auto root = repair_sorted_set(copy.type, copy.value, pages)) {
+        copy.value = *std::move(root);
+        copy.repaired_pages = pages.changes();
+    }
+}
+
+bool may_be_torn(const KeyCopy& copy) {
+    return copy.node->possible_faults().torn_values;
+}
+
+bool is_torn(const KeyCopy& copy) {
+    if (!may_be_torn(copy)) return false;
     std::optional<StoredPages> pages = pages_of_copy(copy);
     return pages && is_torn_value(copy.type, copy.value, *pages);
 }
@@ -122,9 +143,11 @@ PastValue past_value_of(const StoredKey& key, PageSet* pages, const ValueTerms& 
 }
 
 PastValue past_value_of(std::vector<KeyCopy> copies, const ValueTerms& terms) {
-    std::erase_if(copies, is_unusable);
+    std::erase_if(copies, is_unreadable);
+    std::ranges::for_each(copies, repair_if_sorted_set);
+    std::erase_if(copies, is_torn);
     // Such a node's copy may have an older page that no check notices.
-    std::ranges::stable_partition(copies, [](const KeyCopy& copy) { return !copy.node->had_damage; });
+    std::ranges::stable_partition(copies, std::not_fn(may_be_torn));
     // As a rule one copy has all that the others have, and only its pages need be read.
     for (const KeyCopy& copy : copies) {
         if (!std::ranges::all_of(copies, [&](const KeyCopy& other) { return includes_copy(copy, other); }))

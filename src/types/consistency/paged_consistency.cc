@@ -23,7 +23,7 @@ constexpr size_t kBehindBoundAt = 13;
 
 /// `size_of` returns the number of a page's elements, or nothing if the page is of another kind.
 template <class SizeOf>
-bool buckets_fit(PageWalk& walk, PageNumber buckets, uint64_t elements, const SizeOf& size_of) {
+std::optional<uint64_t> elements_in(PageWalk& walk, PageNumber buckets, const SizeOf& size_of) {
     uint64_t found = 0;
     const auto count = [&](std::string_view page) {
         const std::optional<size_t> size = size_of(page);
@@ -31,8 +31,14 @@ bool buckets_fit(PageWalk& walk, PageNumber buckets, uint64_t elements, const Si
         return size.has_value();
     };
     for (PageNumber page = 0; page < buckets; ++page)
-        if (!walk.page(page, count)) return false;
-    return found == elements || !walk.is_complete();
+        if (!walk.page(page, count)) return std::nullopt;
+    return found;
+}
+
+template <class SizeOf>
+bool buckets_fit(PageWalk& walk, PageNumber buckets, uint64_t elements, const SizeOf& size_of) {
+    const std::optional<uint64_t> found = elements_in(walk, buckets, size_of);
+    return found && (*found == elements || !walk.is_complete());
 }
 
 /// `root` is that of a HashedPages.
@@ -185,6 +191,20 @@ bool pages_fit_root(ValueType type, std::string_view root, PageSet& pages) {
         default:
             return true;
     }
+}
+
+bool zset_lacks_hashed_members(std::string_view root, PageSet& pages) {
+    using namespace paged_consistency_cc;
+    const ZsetRoot zset(root);
+    PageShare hashed_pages(pages, 0), ordered_pages(pages, 1);
+    PageWalk hashed(hashed_pages, zset.buckets), ordered(ordered_pages, zset.ordered_bound);
+    const auto size_of = [](std::string_view page) {
+        return columns_in(page).transform([](const ZsetColumns& columns) { return columns.size(); });
+    };
+    const auto is_leaf = [&](std::string_view page, uint64_t count) { return size_of(page) == count; };
+    const std::optional<uint64_t> found = elements_in(hashed, zset.buckets, size_of);
+    return found && *found < zset.top.child.count && hashed.is_complete() &&
+           ordered.tree(zset.top, is_leaf) && ordered.free_pages(zset.first_free) && ordered.is_complete();
 }
 
 void erase_stray_pages(ValueType type, std::string_view root, PageSet& pages) {

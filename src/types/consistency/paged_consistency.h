@@ -19,6 +19,11 @@ namespace torc {
 /// read throws ReadOnlyPages::Missing, since commands notice that too. Other exceptions pass through.
 bool pages_fit_root(ValueType type, std::string_view root, PageSet& pages);
 
+/// True if the hash table of this sorted set has fewer members than its ordered pages, and all pages exist
+/// and are well formed. PagedZset::complete_hash_table() is then safe. For a sound set, the call reads only
+/// the hash table.
+bool zset_lacks_hashed_members(std::string_view root, PageSet& pages);
+
 /// Erases the pages that follow those which `root` counts, up to the first 64 absent ones in a row. A newer
 /// root had added them, or their deletion is lost. Deleting the key would not free them.
 void erase_stray_pages(ValueType type, std::string_view root, PageSet& pages);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <ranges>
 
 #include "base/bytes/coding.h"
 #include "base/check.h"
@@ -385,11 +386,37 @@ void PagedZset::fill(const std::vector<ZsetElement>& elements) {
         write_leaf(child.page, std::span(elements).subspan(first, next - first));
         order_.push_back(child);
     }
-    for (const ZsetElement& element : elements)
-        members_.change(element.member, [&](Bucket& page) {
-            page.elements.insert(page.size(), element, ZsetColumns::fingerprint(element.member));
-            return true;
-        });
+    for (const ZsetElement& element : elements) add_by_hash(element);
+}
+
+void PagedZset::add_by_hash(const ZsetElement& element) {
+    members_.change(element.member, [&](Bucket& page) {
+        page.elements.insert(page.size(), element, ZsetColumns::fingerprint(element.member));
+        return true;
+    });
+}
+
+void PagedZset::complete_hash_table() {
+    std::vector<size_t> repeated;  // ranks
+    std::optional<std::string> last_kept;
+    for (size_t rank = 0; rank < size();) {
+        const std::string bytes(run_at(rank).elements);
+        const ZsetColumns leaf(bytes);
+        for (size_t i = 0; i < leaf.size(); ++i, ++rank) {
+            const ZsetElement element = leaf.at(i);
+            const auto hashed_score = score(element.member);
+            if (!hashed_score) add_by_hash(element);
+            if (hashed_score.value_or(element.score) != element.score || element.member == last_kept)
+                repeated.push_back(rank);
+            else
+                last_kept = element.member;
+        }
+        pages_.pass();
+    }
+    for (const size_t rank : std::views::reverse(repeated)) {
+        const Place place = order_.find(rank);
+        erase_in_leaf(place, rank - place.skipped, rank - place.skipped + 1);
+    }
 }
 
 }  // namespace torc

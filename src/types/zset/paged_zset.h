@@ -86,6 +86,9 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     void pop(bool highest, const ZsetValue::Popped& popped);
     /// Fills an empty set with sorted elements.
     void fill(const std::vector<ZsetElement>& elements);
+    /// Adds the members of the ordered pages that the hash table lacks. A member that is in those pages more
+    /// than once keeps the score of the hash table, or else its lowest.
+    void complete_hash_table();
     /// See PageSet::random_seed().
     uint64_t random_seed() const { return pages_.random_seed(); }
 
@@ -134,6 +137,7 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     std::optional<double> score(std::string_view member, MemberHash hash) const;
     void prefetch_members(const ZsetColumns& leaf, size_t first, size_t end) const;
     void prefetch_pops(bool highest) const;
+    void add_by_hash(const ZsetElement& element);
     std::optional<double> erase_by_hash(std::string_view member, MemberHash hash);
     void write_leaf(PageNumber page, std::span<const ZsetElement> elements);
     void add_in_order(const Printed& element);
