@@ -458,13 +458,11 @@ class PageOverlay::Set final : public PageSet {
     }
 
     /// Damage can leave a page that its root doesn't count. If that is cold, a new page with its number would
-    /// be in the index twice. Returns null if there is none. A page in a table isn't read: the new one
-    /// hides it, and only the count of pages is too high until the next start.
+    /// be counted twice. Returns null if there is none. A false positive of a table's filter costs a read.
     Entry* load_stray(PageNumber page) {
         Store& store = overlay_.store_;
-        if (!store.has_cold(db_, shard_of(slot_))) return nullptr;
-        const Lookup found = look_up(page);
-        if (found.state != Lookup::State::cold || found.address.is_in_table()) return nullptr;
+        if (is_new_ || !store.has_cold(db_, shard_of(slot_))) return nullptr;
+        if (look_up(page).state != Lookup::State::cold) return nullptr;
         (void)load_in_place(store, db_, PageName(collection_, page).ref(slot_, seed_));
         return resident(page);
     }
@@ -546,6 +544,7 @@ class PageOverlay::Set final : public PageSet {
     HashIndex* table_ = nullptr;  // null: the database had no pages
     const ShardLock* lock_ = nullptr;
     Moment cached_at_;
+    bool is_new_ = false;       // the running command has created the collection
     bool was_written_ = false;  // since the last prefetch, so the next pages will probably change too
     std::vector<PageChange*> changes_;
     boost::unordered_flat_map<PageNumber, PageChange*> by_number_;  // only when there are more than a few
@@ -745,11 +744,14 @@ PageSet& PageOverlay::open(SpaceId db, SlotId slot, uint64_t collection) {
     if (sets_in_use_ == sets_.size()) sets_.push_back(std::make_unique<Set>(*this));
     Set& set = *sets_[sets_in_use_++];
     set.aim(db, slot, collection);
+    set.is_new_ = false;
     return set;
 }
 
 PageSet& PageOverlay::create(SpaceId db, SlotId slot) {
-    return open(db, slot, thread_rng().next());
+    auto& set = static_cast<Set&>(open(db, slot, thread_rng().next()));
+    set.is_new_ = true;
+    return set;
 }
 
 void PageOverlay::copy(PageSet& from, PageNumber bound, PageSet& to) {

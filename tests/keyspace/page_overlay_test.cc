@@ -224,7 +224,7 @@ TEST_F(PageOverlayTest, ANewPageReplacesAColdOneWithItsNumber) {
         reopen();
         ASSERT_TRUE(store_->settle_shard(shard_of(kSlot)));
         with_pages([&](PageSet& pages) { pages.write(page, "new"); });
-        EXPECT_EQ(store_->db_size(pages_of(0)), page + (is_in_table ? 2 : 1));
+        EXPECT_EQ(store_->db_size(pages_of(0)), page + 1);
         ASSERT_TRUE(store_->merge_all(false));
         reopen();
         with_pages([&](PageSet& pages) { EXPECT_EQ(pages.read(page), "new"); });
