@@ -222,7 +222,7 @@ class Loader {
         try {
             if (large.type == kLargeString || is_module_type(large.type)) {
                 const LargeString text(pages, large.record);
-                (void)text.copy(0, text.size());
+                text.visit(0, text.size(), [](std::string_view /*part*/) { return true; });
                 return {};
             }
             const Elements elements(large.type, large.record, &pages);
