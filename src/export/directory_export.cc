@@ -44,7 +44,7 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     Store::Options options;
     options.directory = directory;
     options.databases = *databases;
-    options.all_types = false;    // nothing is written, so the directory keeps its format version
+    options.all_types = false;    // no record is written, so the directory keeps its format version
     options.log_enabled = false;  // corrections to values stay in memory
     const auto store = Store::open(disk, system_clock(), options);
     if (!store) return fail(store.error());

@@ -85,8 +85,11 @@ void LargeValueWalk::correct(const Value& value, PagePlace home, const ChangedPa
     const KeyRef key = make_key_ref(value.key, value.place.slot, seed);
     bool is_loaded =
         load_in_place(store_, value.place.db, key) && store_.lookup(value.place.db, key).record != nullptr;
-    for (const auto& [number, page] : pages.changes())
-        is_loaded &= load_in_place(store_, space, PageName(pages.collection(), number).ref(home.slot, seed));
+    for (const auto& [number, page] : pages.changes()) {
+        if (load_in_place(store_, space, PageName(pages.collection(), number).ref(home.slot, seed))) continue;
+        note(fail(ErrorKind::io, "a page of a large value can't be read"));
+        is_loaded &= page.state != PageCopy::State::found;  // a page that can't be erased only takes space
+    }
     if (!is_loaded) return note(fail(ErrorKind::io, "a record of a large value can't be read"));
 
     WriteBatch batch;

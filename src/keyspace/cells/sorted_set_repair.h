@@ -31,8 +31,8 @@ bool needs_sorted_set_repair(Disk& disk, const std::string& directory);
 /// Call it before Store::load() raises the format, so that a crash doesn't cancel the repair. A failure is
 /// only logged, because a server must start on a full disk.
 void mark_upgrade(Disk& disk, const std::string& directory);
-/// Reads all keys, and the hash table of each large sorted set. If a read or the log fails, the mark stays
-/// and the next start tries again.
+/// Reads all keys, and the hash table of each large sorted set. If a read or the log fails, it keeps the
+/// mark, so that the next start tries again.
 void repair_sorted_sets(const LoadedDirectory& loaded, int64_t now_ms);
 
 }  // namespace torc

@@ -6,6 +6,7 @@
 #include "engine/format/loss_mark.h"
 #include "engine/format/segment_file.h"
 #include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/sorted_set_repair.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/stored_pages.h"
 #include "repl/cell/paged_string.h"
@@ -64,6 +65,20 @@ std::string give_up(ClusterCore* cluster, const LargeValueWalk::Value& value) {
     return renamed_root(value.type, value.root, thread_rng().next());
 }
 
+/// Returns nothing if the value is sound.
+std::optional<std::string> corrected_root(const LoadedDirectory& loaded, Lsn lost_after,
+                                          const LargeValueWalk::Value& value, ChangedPages& pages) {
+    const auto is_sound = [&](std::string_view root) {
+        return holds_for_each_structure(value.type, root, pages, erase_strays_and_check) &&
+               !prefers_other_copy(loaded, value, lost_after);
+    };
+    if (auto repaired = repair_sorted_set(value.type, value.root, pages); repaired && is_sound(*repaired))
+        return repaired;
+    pages.drop_changes();
+    if (is_sound(value.root)) return std::nullopt;
+    return give_up(loaded.cluster, value);
+}
+
 }  // namespace
 
 bool is_torn_value(ValueType type, std::string_view root, PageSet& pages) {
@@ -78,10 +93,7 @@ Result<void> give_up_torn_values(const LoadedDirectory& loaded, std::optional<Ls
     const Lsn first_loss = std::min(lost_after.value_or(kUnplacedLoss), marked.value_or(kUnplacedLoss));
     LargeValueWalk walk(loaded, now_ms);
     const Result<void> searched = walk.run([&](const LargeValueWalk::Value& value, ChangedPages& pages) {
-        const bool is_torn =
-            !holds_for_each_structure(value.type, value.root, pages, erase_strays_and_check) ||
-            prefers_other_copy(loaded, value, first_loss);
-        return is_torn ? std::optional(give_up(loaded.cluster, value)) : std::nullopt;
+        return corrected_root(loaded, first_loss, value, pages);
     });
     if (walk.make_durable() && searched && marked) {
         // A cluster node still needs the mark, but a later start must not give up strings because of its LSN.

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "engine/format/segment_file.h"
+#include "engine/format/loss_mark.h"
 #include "repl/paged/paged_cell.h"
 #include "tests/node/cluster_fixture.h"
 
@@ -84,6 +84,14 @@ TEST_P(SortedSetRepair, RestoresMembersAndRemovesRepeatedOnes) {
     begin();
     expect_sound_set();
     EXPECT_EQ(run("for i = 1, 300 do assert(c('ZREM', k, m(i)) == 1) end return c('EXISTS', k)"), ":0\r\n");
+}
+
+TEST_P(SortedSetRepair, PrecedesTheSearchForTornValues) {
+    make_broken_set();
+    stop_cluster();
+    ASSERT_TRUE(mark_loss(*disk, config->text("dir")));
+    begin();
+    expect_sound_set();
 }
 
 TEST_P(SortedSetRepair, LeavesASetAloneWhosePagesAreMalformed) {
