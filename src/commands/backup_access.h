@@ -46,12 +46,12 @@ class BackupAccess {
     virtual Result<int64_t> open_lease(int64_t seconds) = 0;
     virtual Result<void> renew_lease(int64_t lease) = 0;
     virtual Result<void> close_lease(int64_t lease) = 0;
-    /// The lease's holder has stored a complete backup.
-    virtual Result<void> note_done(int64_t lease) = 0;
 
     /// The answer is the node's history (engine/archive/node_history.h). On the client's thread, as the next.
     virtual Result<void> begin_seal(ClientState& client, int64_t lease, const SealRequest& request) = 0;
     virtual Result<void> begin_read(ClientState& client, int64_t lease, RangeRequest request) = 0;
+    /// Saves the present time as that of a complete backup. The answer is empty; a disk error is only logged.
+    virtual Result<void> begin_done(ClientState& client, int64_t lease) = 0;
     virtual Result<std::string> take_answer(ClientState& client) = 0;
 
     /// On a cluster: sends the client an RDB file of all nodes' keys, or an error reply, and then unblocks

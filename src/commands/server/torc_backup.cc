@@ -44,9 +44,14 @@ void reply_answer(Call& call, bool) {
     call.reply.bulk(*answer);
 }
 
-void await_answer(Call& call, const Result<void>& begun) {
+void reply_done(Call& call, bool) {
+    const auto answer = call.node.backup_access()->take_answer(call.client);
+    reply_outcome(call, answer ? Result<void>() : fail(answer.error()));
+}
+
+void await_answer(Call& call, const Result<void>& begun, void (*finish)(Call&, bool) = reply_answer) {
     if (!begun) return call.reply.error(begun.error().message);
-    call.client.block = {.kind = Block::Kind::time, .finish = reply_answer};
+    call.client.block = {.kind = Block::Kind::time, .finish = finish};
 }
 
 void reply_nodes(Call& call, std::string_view field, const std::vector<ClusterNode>& nodes) {
@@ -100,7 +105,7 @@ void close_lease(Call& call, BackupAccess& access) {
 }
 
 void done(Call& call, BackupAccess& access) {
-    reply_outcome(call, access.note_done(lease_of(call)));
+    await_answer(call, access.begin_done(call.client, lease_of(call)), reply_done);
 }
 
 void seal(Call& call, BackupAccess& access) {

@@ -202,6 +202,16 @@ class Short(BackupCase):
                 ("READ", lease, 1, "0" * 16 + ".seg", 0, 1), ("READ", lease, 1, "0" * 16 + ".seg", 0, 1 << 30))])
         self.assertEqual([reply.code for reply in replies], ["ERR", "NOLEASE", "ERR", "ERR", "ERR", "ERR"])
 
+    def test_the_time_of_a_backup_survives_an_immediate_crash(self):
+        node = self.node()
+        self.assertRaisesRegex(ErrorReply, "NOLEASE", node.call, "TORC.BACKUP", "DONE", 5)
+        self.assertEqual(figure(node, "last_backup_age_seconds"), -1)
+        lease = node.call("TORC.BACKUP", "OPEN")
+        self.assertEqual(node.call("TORC.BACKUP", "DONE", lease), b"OK")
+        node.kill()
+        node.start().wait_ready()
+        self.assertIn(figure(node, "last_backup_age_seconds"), range(60))
+
     def test_bgsave_keeps_as_many_folders_as_it_is_told(self):
         node = self.node()
         folder = os.path.join(node.directory, "backups")

@@ -47,7 +47,7 @@ void BackupService::start(bool has_gaps) {
     const std::string path = path_in(node_.store->segments().directory(), kLastBackupFileName);
     if (!node_.environment.disk.exists(path)) return;
     const std::string text = read_file(node_.environment.disk, path).value_or("");
-    done_ms_ = stored_done_ms_ = std::max<int64_t>(parse_integer(text).value_or(0), 0);
+    done_ms_ = std::max<int64_t>(parse_integer(text).value_or(0), 0);
 }
 
 // ---- the maintenance thread
@@ -55,7 +55,6 @@ void BackupService::start(bool has_gaps) {
 bool BackupService::step(bool is_disk_short) {
     archive_functions();
     serve_seals();
-    store_done_time();
     std::optional<Lsn> pinned_from;
     {
         const std::lock_guard guard(mutex_);
@@ -115,14 +114,6 @@ bool BackupService::serve_early_base() {
     return is_wanted;
 }
 
-void BackupService::store_done_time() {
-    const int64_t done_ms = done_ms_.load();
-    if (std::exchange(stored_done_ms_, done_ms) == done_ms) return;
-    const std::string path = path_in(node_.store->segments().directory(), kLastBackupFileName);
-    if (const auto stored = replace_file(node_.environment.disk, path, std::to_string(done_ms)); !stored)
-        log_warning("{}", stored.error().message);
-}
-
 // ---- any thread
 
 void BackupService::add_facts(PersistenceFacts& facts) const {
@@ -161,12 +152,6 @@ Result<void> BackupService::close_lease(int64_t lease) {
     return leases_.close(lease);
 }
 
-Result<void> BackupService::note_done(int64_t lease) {
-    auto renewed = renew_lease(lease);
-    if (renewed) done_ms_ = node_.environment.clock.wall_ms();
-    return renewed;
-}
-
 std::string BackupService::dumped_functions() const {
     const Functions::Libraries libraries = node_.view->functions().libraries();
     std::vector<std::string_view> sources;
@@ -194,7 +179,7 @@ Result<BackupService::Ticket> BackupService::expect_answer(const ClientState& cl
     return Ticket{client.id, tickets_};
 }
 
-// Both kinds of request begin in a later turn of the client's thread, when the client is blocked already.
+// All requests begin in a later turn of the client's thread, when the client is blocked already.
 
 Result<void> BackupService::begin_seal(ClientState& client, int64_t lease, const SealRequest& request) {
     const auto ticket = expect_answer(client, lease, request.copied);
@@ -213,14 +198,34 @@ Result<void> BackupService::begin_seal(ClientState& client, int64_t lease, const
 Result<void> BackupService::begin_read(ClientState& client, int64_t lease, RangeRequest request) {
     if (!segment_id_of(request.name) && !table_id_of(request.name))
         return fail(ErrorKind::invalid, "ERR that is not the name of a segment or table");
+    return answer_from_disk_pool(client, lease, [this, request = std::move(request)] {
+        return read_archived_range(node_.environment.disk, node_.store->segments().directory(), request);
+    });
+}
+
+Result<void> BackupService::begin_done(ClientState& client, int64_t lease) {
+    return answer_from_disk_pool(client, lease, [this] {
+        store_done_time();
+        return std::string();
+    });
+}
+
+void BackupService::store_done_time() {
+    const std::lock_guard guard(done_file_mutex_);
+    const int64_t done_ms = node_.environment.clock.wall_ms();
+    const std::string path = path_in(node_.store->segments().directory(), kLastBackupFileName);
+    if (const auto stored = replace_file(node_.environment.disk, path, std::to_string(done_ms)); !stored)
+        log_warning("{}", stored.error().message);
+    done_ms_ = done_ms;
+}
+
+Result<void> BackupService::answer_from_disk_pool(ClientState& client, int64_t lease,
+                                                  std::function<Result<std::string>()> work) {
     const auto ticket = expect_answer(client, lease, 0);
     if (!ticket) return fail(ticket.error());
     WorkerHost& host = node_.clients.core_of(client).worker.host;
-    host.post([this, &host, ticket = *ticket, request = std::move(request)] {
-        host.run_blocking([this, ticket, request] {
-            deliver(ticket, read_archived_range(node_.environment.disk, node_.store->segments().directory(),
-                                                request));
-        });
+    host.post([this, &host, ticket = *ticket, work = std::move(work)] {
+        host.run_blocking([this, ticket, work] { deliver(ticket, work()); });
     });
     return {};
 }

@@ -1,4 +1,4 @@
-// Serves TORC.BACKUP. Ranges of files are read on the disk pool, and seals run on the maintenance thread. The
+// Serves TORC.BACKUP. Seals run on the maintenance thread, and other work with files on the disk pool. The
 // client is blocked meanwhile, so each connection has at most one request and one answer here.
 //
 // Thread rule: any thread, except where a call says otherwise.
@@ -41,9 +41,9 @@ class BackupService final : public BackupAccess {
     Result<int64_t> open_lease(int64_t seconds) override;
     Result<void> renew_lease(int64_t lease) override;
     Result<void> close_lease(int64_t lease) override;
-    Result<void> note_done(int64_t lease) override;
     Result<void> begin_seal(ClientState& client, int64_t lease, const SealRequest& request) override;
     Result<void> begin_read(ClientState& client, int64_t lease, RangeRequest request) override;
+    Result<void> begin_done(ClientState& client, int64_t lease) override;
     Result<std::string> take_answer(ClientState& client) override;
     Result<void> begin_cluster_rdb(ClientState& client) override;
     void note_functions() override;
@@ -64,6 +64,8 @@ class BackupService final : public BackupAccess {
     };
 
     Result<Ticket> expect_answer(const ClientState& client, int64_t lease, Lsn copied);
+    Result<void> answer_from_disk_pool(ClientState& client, int64_t lease,
+                                       std::function<Result<std::string>()> work);
     void deliver(const Ticket& ticket, Result<std::string> answer);
     std::string dumped_functions() const;
     void archive_functions();
@@ -75,7 +77,7 @@ class BackupService final : public BackupAccess {
     ArchiveKeeper keeper_{node_};
     RdbSender rdb_sender_;
     std::atomic<int64_t> done_ms_{0};
-    int64_t stored_done_ms_ = 0;  // the maintenance thread's
+    std::mutex done_file_mutex_;  // several backups may end at once
 
     mutable std::mutex mutex_;  // for all below; never held during I/O
     BackupLeases leases_;
