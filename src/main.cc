@@ -35,7 +35,7 @@ constexpr const char* kHelp = R"(Usage: torc-server [configuration file] [--dire
   torc-server --version
   torc-server --help
 
-Every directive is explained in conf/torc.conf.
+Every directive is explained in the sample torc.conf.
 )";
 
 int complain(const std::string& message) {

@@ -59,7 +59,7 @@ bool check_majority(const ShardCopies& copies, std::string_view where, size_t fa
                      fmt::format("Keys have {}{}, and a majority outlasts a failure only with three.",
                                  copies.all == 2 ? "two copies" : "one copy", where),
                      factor < 3 ? "Run at least three nodes, and send TORC.RING REPLICATION-FACTOR 3."
-                                : "Add nodes until there are three.");
+                                : "Add nodes until there are three, and wait until they have joined.");
     if (copies.missing != 0)
         findings.add(Severity::critical, HealthCheck::copies,
                      fmt::format("Keys have as few as {} of their {} copies in service{}. {}",

@@ -481,7 +481,7 @@ std::string remedy_for_unknown(std::string_view name) {
             nearest = directive.name;
         }
     }
-    if (nearest.empty()) return "no such directive; conf/torc.conf lists them all";
+    if (nearest.empty()) return "no such directive; the sample torc.conf lists them all";
     return "no such directive; did you mean '" + std::string(nearest) + "'?";
 }
 

@@ -149,7 +149,7 @@ TEST(ConfigTest, RefusesACommandLineItDoesNotUnderstand) {
     EXPECT_EQ(config.load({"--port"}).error().message,
               "command line: '--port': wrong number of arguments (the default is: port 6379)");
     EXPECT_EQ(config.load({"--xyzzyxyzzy", "a b"}).error().message,
-              "command line: '--xyzzyxyzzy \"a b\"': no such directive; conf/torc.conf lists them all");
+              "command line: '--xyzzyxyzzy \"a b\"': no such directive; the sample torc.conf lists them all");
     EXPECT_EQ(config.load({"no-such-file.conf"}).error().kind, ErrorKind::not_found);
 }
 
