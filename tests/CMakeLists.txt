@@ -142,6 +142,8 @@ if(TARGET vopr)
   torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --commit-seeds 1000 --for 30 --jobs 1)
   torc_test(NAME vopr.linearizable LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --linearizable --commit-seeds 1000 --for 20)
   torc_test(NAME vopr.leases LABELS sim TIMEOUT 900 COMMAND vopr --leases --commit-seeds 1000 --for 10)
+  # A node is drained while a partition holds up its quorum reads.
+  torc_test(NAME vopr.read_across_drain LABELS sim COMMAND vopr --leases --seed 1642593447)
   cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
   torc_test(SERIAL FULL NAME vopr.seeds_long LABELS sim TIMEOUT 7200 COMMAND vopr --commit-seeds 500 --jobs ${cores})
   torc_test(SERIAL FULL NAME vopr.leases_long LABELS sim TIMEOUT 7200 COMMAND vopr --leases --commit-seeds 300 --jobs ${cores})

@@ -109,6 +109,8 @@ class JoinOp final : public BusOp {
     void end_repair(Answer& answer, RepairResult result);
     void repair_unread_replicas();
     bool quorum_is_up_to_date() const;
+    bool is_replica_now() const;
+    bool would_show_unconfirmed_cells() const;
     bool finish_if_repaired();
 
     PeerLayer& peers_;
