@@ -33,7 +33,7 @@ struct KeyCopy {
     PageCopies repaired_pages = {};  // they replace those of the node
 };
 
-/// What may be wrong with a node's large values although their records are intact.
+/// Faults that a node's large values may have although their records are intact.
 struct PossibleFaults {
     bool torn_values = false;         // keyspace/cells/torn_values.h
     bool broken_sorted_sets = false;  // keyspace/cells/sorted_set_repair.h
