@@ -42,10 +42,20 @@ DigestOp::DigestOp(PeerLayer& peers, Read read, const std::shared_ptr<ReplyQueue
       read_(std::move(read)),
       ticket_(replies, reply),
       under_way_(replies, read_.may_see_other_shards ? ReadUnderWay::kAnyShard : read_.shard),
-      plan_(peers.plans.shared_plan(read_.shard, peers.cluster.placement.most(read_.keys))),
-      quorum_(*plan_, read_.level, false),
       asked_ms_(read_.begun_ns / 1'000'000) {
+    count_by_present_ring();
+}
+
+void DigestOp::count_by_present_ring() {
+    boost::container::small_vector<Sent, 2> sent;
+    for (const Asked& asked : asked_)
+        if (asked.waiting || quorum_.counted(asked.place)) sent.push_back({asked.node, asked.waiting});
+    asked_.clear();
+    plan_ = peers_.plans.shared_plan(read_.shard, peers_.cluster.placement.most(read_.keys));
+    epoch_ = peers_.plans.ring().epoch();
+    quorum_ = Quorum(*plan_, read_.level, false);
     if (plan_->self >= 0) quorum_.count(static_cast<size_t>(plan_->self));
+    go_on(sent);
 }
 
 bool DigestOp::start() {
@@ -142,15 +152,25 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
         return true;
     }
     quorum_.count(asked->place);
+    const bool was_hedge = asked->hedge;
     answer_if_met();
-    if (answered_ && asked->hedge) ClusterCounters::add(peers_.cluster.counters.hedges_won);
+    if (answered_ && was_hedge) ClusterCounters::add(peers_.cluster.counters.hedges_won);
     return over();
 }
 
+bool DigestOp::is_met() const {
+    return quorum_.met() && !peers_.grantor.must_wait_for_any(*plan_, quorum_, read_.begun_ns / 1'000'000) &&
+           overlaps_next_quorums(*plan_, read_.level, quorum_);
+}
+
+/// The quorum of the read's own ring shows that the reply lacks no write. That of a newer ring shows that no later
+/// read misses the reply's value.
 void DigestOp::answer_if_met() {
-    if (answered_ || !quorum_.met() || peers_.grantor.must_wait_for_any(*plan_, quorum_, read_.begun_ns / 1'000'000))
-        return;
-    if (!overlaps_next_quorums(*plan_, read_.level, quorum_)) return;
+    if (answered_ || !is_met()) return;
+    if (epoch_ != peers_.plans.ring().epoch()) {
+        count_by_present_ring();
+        if (!is_met()) return;
+    }
     answered_ = true;
     if (!read_.followed_repair) peers_.times.count(false, read_.level, peers_.clock.now_ns() - read_.begun_ns);
     ticket_.complete();

@@ -89,6 +89,8 @@ class DigestOp final : public BusOp {
     bool ask(size_t place);
     bool is_asked(NodeId node) const;
     void ask_lease_holders();
+    bool is_met() const;
+    void count_by_present_ring();
     void answer_if_met();
     /// For somebody who answers.
     bool waits() const;
@@ -100,7 +102,8 @@ class DigestOp final : public BusOp {
     Read read_;
     const ReplyTicket ticket_;
     ReadUnderWay under_way_;
-    const std::shared_ptr<const ShardPlan> plan_;
+    std::shared_ptr<const ShardPlan> plan_;
+    uint64_t epoch_ = 0;  // of the plan's ring
     Quorum quorum_;
     boost::container::small_vector<Asked, 2> asked_;
     int64_t asked_ms_ = 0;

@@ -63,7 +63,8 @@ JoinOp::JoinOp(PeerLayer& peers, Reconciler& reconciler, ClientCore& client, Sha
       terms_(terms),
       born_ns_(peers.clock.now_ns()),
       answered_ms_(peers.clock.now_ms()),
-      pauses_(peers.fencing.pauses()) {}
+      pauses_(peers.fencing.pauses()),
+      epoch_(peers.plans.ring().epoch()) {}
 
 bool JoinOp::start() {
     plan_ = peers_.plans.shared_plan(shard_, peers_.cluster.placement.most(keys_));
@@ -563,30 +564,26 @@ bool JoinOp::on_deadline() {
     return finish(met() && phase_ == Phase::repairing && (!terms_.must || quorum_is_up_to_date()));
 }
 
-bool JoinOp::is_replica_now() const {
-    return peers_.plans.plan(shard_, peers_.cluster.placement.most(keys_)).self_owns();
-}
-
 /// Only a replica compares digests again after a lost repair. Replicas may also turn away the cells of a node
 /// outside the ring.
 bool JoinOp::would_show_unconfirmed_cells() const {
     const ClientCore* const client = client_->client();
     if (client == nullptr || phase_ != Phase::repairing || !terms_.must || terms_.level == Consistency::one) return false;
     const bool is_member = peers_.plans.ring().is_member(peers_.cluster.self);
-    return (client->cluster.attempt.repair_was_lost || !is_member) && !is_replica_now() && !quorum_is_up_to_date();
+    return (client->cluster.attempt.repair_was_lost || !is_member) && !plan_->self_owns() && !quorum_is_up_to_date();
 }
 
 bool JoinOp::finish(bool met) {
     if (phase_ == Phase::over) return true;
-    // If the ring has taken the shard from this node, the read's own copy no longer counts.
-    const bool lost_shard = met && terms_.must && plan_->self_owns() && !is_replica_now();
-    met = met && !lost_shard && !would_show_unconfirmed_cells();
+    // The replicas that have the cells may be no quorum of a newer ring (invariant 15).
+    const bool is_of_older_ring = met && terms_.must && epoch_ != peers_.plans.ring().epoch();
+    met = met && !is_of_older_ring && !would_show_unconfirmed_cells();
     phase_ = Phase::over;
     if (terms_.must && met) peers_.times.count(false, terms_.level, peers_.clock.now_ns() - born_ns_);
     if (ClientCore* client = client_->client()) {
         resume_routing(*client);
         // While this node stood still others may have decided: the command is routed as if it had just come.
-        client->cluster.attempt.joined = pauses_ == peers_.fencing.pauses() && !lost_shard;
+        client->cluster.attempt.joined = pauses_ == peers_.fencing.pauses() && !is_of_older_ring;
         client->cluster.attempt.caught_up &= client->cluster.attempt.joined;
         client->cluster.attempt.join_failed = client->cluster.attempt.joined && (terms_.must || is_behind()) && !met;
         client->cluster.command.was_damaged = client->cluster.attempt.joined && terms_.own_damaged;

@@ -109,7 +109,6 @@ class JoinOp final : public BusOp {
     void end_repair(Answer& answer, RepairResult result);
     void repair_unread_replicas();
     bool quorum_is_up_to_date() const;
-    bool is_replica_now() const;
     bool would_show_unconfirmed_cells() const;
     bool finish_if_repaired();
 
@@ -122,6 +121,7 @@ class JoinOp final : public BusOp {
     const int64_t born_ns_;
     int64_t answered_ms_;  // monotonic: the latest cells are of that time
     const uint64_t pauses_;  // Fencing::pauses() when it began
+    const uint64_t epoch_;   // of the ring when it began
     std::shared_ptr<const ShardPlan> plan_;
     Quorum quorum_;
     Phase phase_ = Phase::collecting;

@@ -11,7 +11,11 @@
 namespace torc {
 
 ReadGroup::ReadGroup(PeerLayer& peers, const ShardPlan& plan, Consistency level)
-    : peers_(peers), level_(level), owners_(plan.owners), born_ns_(peers.clock.now_ns()) {
+    : peers_(peers),
+      level_(level),
+      owners_(plan.owners),
+      born_ns_(peers.clock.now_ns()),
+      epoch_(peers.plans.ring().epoch()) {
     Quorum quorum(plan, level, false);
     quorum.count(static_cast<size_t>(plan.self));
     const auto ask = [&](size_t place) {
@@ -27,6 +31,10 @@ ReadGroup::ReadGroup(PeerLayer& peers, const ShardPlan& plan, Consistency level)
 
 bool ReadGroup::holds_lease(const Replica& replica) const {
     return !replica.self && peers_.grantor.must_wait_for(replica.id, born_ns_ / 1'000'000);
+}
+
+bool ReadGroup::is_of_older_ring() const {
+    return epoch_ != peers_.plans.ring().epoch();
 }
 
 bool ReadGroup::suits(const ShardPlan& plan, Args args) {
@@ -118,10 +126,12 @@ bool ReadGroup::on_ack(NodeId from, const AckMessage& ack) {
     const size_t first = OpTable::part(ack.op), end = first + ack.more + 1;
     if (bit == 0 || ack.status != BusStatus::done || end > reads_.size()) return false;
     DueReplies due(peers_.times, false, level_, peers_.clock.now_ns() - born_ns_);
+    const bool must_recount = is_of_older_ring();
     uint32_t answered = 0;
     for (size_t i = first; i < end; ++i) {
         Read& read = reads_[i];
         if ((read.heard & bit) != 0) continue;
+        if (must_recount && read.alone == 0) go_alone(read, [](BusOp&) { return false; });
         read.heard |= bit;
         --missing_;
         if (read.alone != 0) {
@@ -178,7 +188,7 @@ bool ReadGroup::on_tick(int64_t now_ms) {
         if (!answers(peers_, node) || (outlasts_leases && targets_.size() > 1)) suspects |= bit_of(node);
     for (Read& read : reads_) {
         const bool waits_in_vain = (suspects & ~read.heard) != 0;
-        if (read.alone == 0 && (waits_in_vain || (slow && read.heard != all() && hedging.may())))
+        if (read.alone == 0 && read.heard != all() && (waits_in_vain || is_of_older_ring() || (slow && hedging.may())))
             go_alone(read, [now_ms](BusOp& op) { return op.on_tick(now_ms); });
     }
     return false;

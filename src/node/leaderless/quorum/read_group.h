@@ -3,8 +3,8 @@
 // digest is expected, so that a replica acknowledges them in runs.
 //
 // Besides the holders of read leases, any replica will do: the first read of a turn chooses, and the others ask where they ask anyway. A read
-// that something happens to (another digest, a lost link, silence) goes on by itself from where it is, as a
-// DigestOp (digest_op.h), and what is still said to its old number reaches it there.
+// that something happens to (another digest, a lost link, silence, a new ring) goes on by itself from where it is,
+// as a DigestOp (digest_op.h), and what is still said to its old number reaches it there.
 //
 // Thread rule: its worker's.
 #pragma once
@@ -70,6 +70,7 @@ class ReadGroup final : public BusOp {
     };
 
     bool holds_lease(const Replica& replica) const;
+    bool is_of_older_ring() const;
     uint8_t all() const { return static_cast<uint8_t>((1u << targets_.size()) - 1); }
     /// 0 for who wasn't asked.
     uint8_t bit_of(NodeId node) const;
@@ -89,6 +90,7 @@ class ReadGroup final : public BusOp {
     std::string messages_;  // as they stand in a frame
     PackedCommands commands_;
     const int64_t born_ns_;
+    const uint64_t epoch_;  // of the ring that chose the targets
 };
 
 }  // namespace torc

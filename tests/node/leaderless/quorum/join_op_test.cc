@@ -333,6 +333,35 @@ TEST_F(Joins, ASubstituteWithoutACopyAsksToo) {
     EXPECT_THAT((*client_)("SET " + key + " v"), StartsWith("-NOREPLICAS"));
 }
 
+/// This node copies a key of which it is no replica. Only B has the value, and the repair of C is lost.
+class RepairsByAnotherNode : public Joins {
+  protected:
+    void SetUp() override {
+        start_cluster({kB, kC, kD});
+        client_ = &connect();
+        const std::string source = key_with_owners({kB, kC, kD});
+        EXPECT_EQ((*client_)("COPY " + source + " " + key_with_owners({self, kB, kC})), "");
+        op_ = read_to(kB).op();
+        answer_with(kB, op_, change_of(source, cell_of("new", 99, stamp_now())));
+        answer_with(kC, op_, "");
+        ack(kC, op_, BusStatus::later);
+        EXPECT_EQ(client_->take(), "");
+    }
+
+    uint64_t op_ = 0;
+};
+
+TEST_F(RepairsByAnotherNode, TheCommandFailsIfNoQuorumHasTheValue) {
+    ack(kD, op_, BusStatus::later);
+    EXPECT_THAT(client_->take(), StartsWith("-NOREPLICAS"));
+}
+
+TEST_F(RepairsByAnotherNode, TheCommandRunsIfTheThirdReplicaConfirms) {
+    ack(kD, op_);
+    for (const Sent& write : sent_to(kB, BusKind::merge)) ack(kB, write.op());
+    EXPECT_EQ(client_->take(), ":1\r\n");
+}
+
 /// The key has three copies on four owners. The fourth was a replica before a switch, and is down.
 class JoinsAfterASwitch : public Joins {
   protected:

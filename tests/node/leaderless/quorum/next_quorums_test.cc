@@ -30,8 +30,8 @@ class ReadsDuringAMove : public ClusterFixture {
         publish();
         link(kD);
     }
-    void suspect_b() {
-        alive(kB, Liveness::suspect);
+    void suspect(NodeId id) {
+        alive(id, Liveness::suspect);
         publish();
     }
     /// Answers the one read that the node was sent.
@@ -54,7 +54,7 @@ TEST_F(ReadsDuringAMove, TheReplicasThatStayAreEnough) {
 }
 
 TEST_F(ReadsDuringAMove, AReplicaThatLeavesNeedsTheNewOneBesideIt) {
-    suspect_b();
+    suspect(kB);
     EXPECT_EQ((*client_)("GET " + key_), "");
     confirm(kC);
     EXPECT_EQ(client_->take(), "");
@@ -63,12 +63,69 @@ TEST_F(ReadsDuringAMove, AReplicaThatLeavesNeedsTheNewOneBesideIt) {
 }
 
 TEST_F(ReadsDuringAMove, SoDoesARepair) {
-    suspect_b();
+    suspect(kB);
     EXPECT_EQ((*client_)("GET " + key_), "");
     confirm(kC, 12345);
     confirm(kC);
     EXPECT_EQ(client_->take(), "");
     confirm(kD);
+    EXPECT_EQ(client_->take(), "$-1\r\n");
+}
+
+/// B is drained during a read, and D takes its place. The parameter says whether the move also finishes.
+class ReadsFromBeforeAMove : public ReadsDuringAMove, public testing::WithParamInterface<bool> {
+  protected:
+    void SetUp() override {
+        start_cluster({kB, kC, kD});
+        client_ = &connect();
+        key_ = key_with_owners({self, kB, kC});
+        moving_ = begin_leave(ring, kB).value_or(ring);
+    }
+    void change_ring() {
+        ring = GetParam() ? finish_move(moving_).value_or(ring) : moving_;
+        publish();
+    }
+    void expect_reply_once_confirmed_by(NodeId id) {
+        for (int tick = 0; tick < 2; ++tick) pass_ms(60);
+        EXPECT_EQ(client_->take(), "");
+        confirm(id);
+        EXPECT_EQ(client_->take(), "$-1\r\n");
+    }
+};
+INSTANTIATE_TEST_SUITE_P(Finishes, ReadsFromBeforeAMove, testing::Bool());
+
+TEST_P(ReadsFromBeforeAMove, ABatchNeedsAQuorumOfTheNewRing) {
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    suspect(kC);
+    change_ring();
+    const std::vector<Sent> reads = sent_to(kB, BusKind::read);
+    ASSERT_THAT(reads, testing::SizeIs(1));
+    ack(kB, reads[0].op());
+    expect_reply_once_confirmed_by(kD);
+}
+
+TEST_P(ReadsFromBeforeAMove, SoDoesASingleRead) {
+    suspect(kC);
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    change_ring();
+    confirm(kB);
+    expect_reply_once_confirmed_by(kD);
+}
+
+TEST_P(ReadsFromBeforeAMove, ARepairBeginsAgain) {
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    confirm(kB, 12345);
+    (void)sent_to(kC);
+    change_ring();
+    confirm(kB);
+    expect_reply_once_confirmed_by(kC);
+}
+
+TEST_P(ReadsFromBeforeAMove, AReplicaThatStaysIsNotAskedTwice) {
+    suspect(kB);
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    change_ring();
+    confirm(kC);
     EXPECT_EQ(client_->take(), "$-1\r\n");
 }
 
