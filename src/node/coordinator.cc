@@ -86,6 +86,7 @@ void Coordinator::begin_turn() {
         if (const auto before = std::exchange(adopted_ring_, topology().ring); before != adopted_ring_) {
             peers_.grantor.on_ring_change();
             adopt_ring(worker_, *before, *adopted_ring_);
+            has_new_ring_ = true;
         }
     }
     groups_.begin_turn();
@@ -96,7 +97,9 @@ void Coordinator::begin_turn() {
 
 void Coordinator::end_turn() {
     if (peers_.leases.renew_if_due(peers_.clock.now_ms())) sync_.lease_verifier().start_more();
-    if (peers_.grantor.take_ended_promise()) peers_.ops.expire(peers_.ops.tick(peers_.fencing.pauses()));
+    const bool has_new_ring = std::exchange(has_new_ring_, false);
+    if (peers_.grantor.take_ended_promise() || has_new_ring)
+        peers_.ops.expire(peers_.ops.tick(peers_.fencing.pauses()));
     if (GroupDriver* const driver = groups_.driver()) driver->end_turn();
     (void)uncommitted_events_.release();
     evictor_.run();

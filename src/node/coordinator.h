@@ -165,6 +165,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     ReplicaServer server_;
     std::vector<ArrivedMessage> arrived_;  // scratch: the next messages of the frame
     bool has_new_acks_ = false;            // a client may WAIT for them
+    bool has_new_ring_ = false;            // pending operations may wait for it
 };
 
 /// The worker must be one of a clustered node.

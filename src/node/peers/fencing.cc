@@ -53,8 +53,7 @@ bool Fencing::is_fenced(PeerLink& link) const {
 
 BusStatus Fencing::verdict(PeerLink& link, uint64_t epoch, MergeReason reason) const {
     if (reason == MergeReason::repair) return BusStatus::done;
-    if (reason == MergeReason::write && epoch < std::max(plans_.ring().epoch(), cluster_.epoch_heard()))
-        return BusStatus::elsewhere;
+    if (reason == MergeReason::write && epoch < plans_.newest_epoch()) return BusStatus::elsewhere;
     return is_fenced(link) ? BusStatus::doubted : BusStatus::done;
 }
 

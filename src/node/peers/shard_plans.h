@@ -5,6 +5,7 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string_view>
@@ -38,6 +39,10 @@ class ShardPlans {
 
     const Topology& topology() const { return *topology_; }
     const RingTable& ring() const { return *topology_->ring; }
+    /// The epoch of ring(), or a higher one that this node has seen on a peer's frame.
+    uint64_t newest_epoch() const { return std::max(ring().epoch(), cluster_.epoch_heard()); }
+    /// True if a peer has a newer ring, whose quorums may not overlap those of ring() (invariant 15).
+    bool awaits_newer_ring() const { return newest_epoch() != ring().epoch(); }
     /// True if this node is the ring's only member.
     bool is_alone() const;
     bool has_usable_peer() const;

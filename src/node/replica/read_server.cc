@@ -23,9 +23,13 @@ void ReadServer::Answer::send(std::optional<std::string_view> bytes) const {
     if (!links.append_if_it_fits(*to, reply)) links.answer(link, ReadReply{op, BusStatus::refused, 0, {}});
 }
 
-void ReadServer::serve(PeerLink& link, const ReadMessage& message, const KeyRef& hashed) {
+void ReadServer::serve(const Sender& from, const ReadMessage& message, const KeyRef& hashed) {
+    PeerLink& link = from.link;
     const Answer answer{peers_.links, link.number, message.op, message.cells};
     if (message.keys.empty()) return answer.send(std::nullopt);
+    // The answer's frame would carry this node's old epoch, and hide the newer ring from the sender.
+    if (peers_.plans.awaits_newer_ring() && from.epoch < peers_.plans.newest_epoch())
+        return answer.send(std::nullopt);
     // A node that has left the ring begins each batch of its handoff with a read.
     ReapingRounds& rounds = *peers_.cluster.rounds;
     if (rounds.in_use() && !link.standing.is_below_gc_epoch && !peers_.plans.ring().is_member(link.peer))

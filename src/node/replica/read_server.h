@@ -19,7 +19,7 @@ class ReadServer {
     ReadServer(PeerLayer& peers, LoggedAnswers& answers) : peers_(peers), answers_(answers) {}
 
     /// `hashed` is ArrivedMessage::key.
-    void serve(PeerLink& link, const ReadMessage& message, const KeyRef& hashed);
+    void serve(const Sender& from, const ReadMessage& message, const KeyRef& hashed);
 
   private:
     /// Sends the ReadReply for one request.

@@ -92,7 +92,7 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
         case BusKind::reap:
             return if_decoded(decode_reap(body), [&](auto& purge) { merges_.serve_purge(link, purge); });
         case BusKind::read:
-            return if_decoded(decode_read(body), [&](auto& read) { reads_.serve(link, read, arrived.key); });
+            return if_decoded(decode_read(body), [&](auto& read) { reads_.serve(from, read, arrived.key); });
         case BusKind::forward:
             if (!decode_forward_into(forward_, body)) return false;
             forwards_.serve(link, forward_, arrived.key);

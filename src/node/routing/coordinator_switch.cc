@@ -33,8 +33,7 @@ std::string_view CoordinatorSwitch::remedy() const {
 
 /// True if waiting may help. A peer that knows a newer ring may have forwarded the command by it.
 bool CoordinatorSwitch::is_coming() const {
-    const RingTable& ring = peers_.plans.ring();
-    return ring.decides_as_one() || may_switch() || peers_.cluster.epoch_heard() > ring.epoch();
+    return peers_.plans.ring().decides_as_one() || may_switch() || peers_.plans.awaits_newer_ring();
 }
 
 bool CoordinatorSwitch::has_one_coordinator() {

@@ -67,6 +67,21 @@ TEST_F(Serving, MergesAreAcknowledgedAndReadBack) {
     EXPECT_THAT(ask(MergeMessage{0, MergeReason::repair, change_of(key_, cell)}), IsEmpty());
 }
 
+TEST_F(Serving, AReplicaThatAwaitsARingRefusesTheReadsOfOlderRings) {
+    begin();
+    const auto read_under = [this](uint64_t epoch) {
+        epoch_of_peers = epoch;
+        return decode_read_reply(ask(ReadMessage{6, false, {key_}}).at(0).body)->status;
+    };
+    const uint64_t older = ring.epoch;
+    EXPECT_EQ(read_under(older + 1), BusStatus::done);
+    EXPECT_EQ(read_under(older), BusStatus::refused);
+    ring = *begin_join(ring, member(kD));
+    publish();
+    (void)sent_to(kB, false);
+    EXPECT_EQ(read_under(older), BusStatus::done);
+}
+
 // Whoever sent it has been told that it's in doubt, and what came after must not be covered by it.
 TEST_F(Serving, WhatHasWaitedPastItsDeadlineIsNotRun) {
     begin();

@@ -147,7 +147,6 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
     peers_.hedging.answered(peers_.clock.now_ns() - asked->asked_ns);
     if (reply.digest != read_.digest) {
         peers_.plans.note_mismatch(read_.shard);
-        answered_ = true;
         run_again();
         return true;
     }
@@ -163,11 +162,11 @@ bool DigestOp::is_met() const {
            overlaps_next_quorums(*plan_, read_.level, quorum_);
 }
 
-/// The quorum of the read's own ring shows that the reply lacks no write. That of a newer ring shows that no later
-/// read misses the reply's value.
+/// After a ring change, the read needs a quorum of the newest ring too (invariant 15).
 void DigestOp::answer_if_met() {
-    if (answered_ || !is_met()) return;
+    if (answered_ || !is_met() || peers_.plans.awaits_newer_ring()) return;
     if (epoch_ != peers_.plans.ring().epoch()) {
+        if (read_.may_see_other_shards) return run_again();  // they may have other replicas now
         count_by_present_ring();
         if (!is_met()) return;
     }
@@ -177,6 +176,7 @@ void DigestOp::answer_if_met() {
 }
 
 void DigestOp::run_again() {
+    answered_ = true;
     auto first = std::make_shared<FirstRead>();
     first->merges = read_.merges;
     first->skipped_coordinator = read_.skipped_coordinator;
@@ -206,7 +206,7 @@ bool DigestOp::on_peer_lost(NodeId peer) {
 }
 
 bool DigestOp::on_tick(int64_t now_ms) {
-    answer_if_met();  // the lease of a silent replica may have ended
+    answer_if_met();  // the lease of a silent replica may have ended, or a newer ring arrived
     if (answered_) return true;
     Hedging& hedging = peers_.hedging;
     const bool hedges = waits();  // else who was asked is lost or suspected, and anybody will do

@@ -471,7 +471,7 @@ bool JoinOp::finish_if_repaired() {
     if (std::ranges::any_of(answers_, has_failed)) repair_unread_replicas();
     const bool is_over =
         std::ranges::none_of(answers_, &Answer::repairing) || (has_repaired_unread_ && quorum_is_up_to_date());
-    return is_over && finish(met());
+    return is_over && !awaits_newer_ring() && finish(met());
 }
 
 void JoinOp::repair(Answer& answer, const Cells& mine) {
@@ -559,7 +559,12 @@ bool JoinOp::delays_handover(int64_t /*since_ns*/) const {
     return peers_.plans.ring().state().next_swap.has_value();
 }
 
+bool JoinOp::awaits_newer_ring() const {
+    return terms_.must && peers_.plans.awaits_newer_ring();
+}
+
 bool JoinOp::on_deadline() {
+    if (awaits_newer_ring()) return finish(false);
     // What others answered must be here before a read may count them.
     return finish(met() && phase_ == Phase::repairing && (!terms_.must || quorum_is_up_to_date()));
 }

@@ -110,6 +110,7 @@ class JoinOp final : public BusOp {
     void repair_unread_replicas();
     bool quorum_is_up_to_date() const;
     bool would_show_unconfirmed_cells() const;
+    bool awaits_newer_ring() const;
     bool finish_if_repaired();
 
     PeerLayer& peers_;

@@ -34,7 +34,7 @@ bool ReadGroup::holds_lease(const Replica& replica) const {
 }
 
 bool ReadGroup::is_of_older_ring() const {
-    return epoch_ != peers_.plans.ring().epoch();
+    return epoch_ != peers_.plans.newest_epoch();
 }
 
 bool ReadGroup::suits(const ShardPlan& plan, Args args) {

@@ -75,8 +75,7 @@ void WriteFinisher::on_answer(NodeId from, BusStatus status) {
 
 /// Acknowledgements count under one ring only (invariant 15), and not after a pause of this node.
 bool WriteFinisher::is_outdated() const {
-    return std::max(peers_.plans.ring().epoch(), peers_.cluster.epoch_heard()) != baseline_.epoch ||
-           peers_.fencing.pauses() != baseline_.pauses;
+    return peers_.plans.newest_epoch() != baseline_.epoch || peers_.fencing.pauses() != baseline_.pauses;
 }
 
 /// The coordinator has the write, or has lost its leases together with it.

@@ -129,6 +129,55 @@ TEST_P(ReadsFromBeforeAMove, AReplicaThatStaysIsNotAskedTwice) {
     EXPECT_EQ(client_->take(), "$-1\r\n");
 }
 
+/// The other replicas answer under a ring that this node doesn't have yet.
+class ReadsUnderAnOldRing : public ReadsDuringAMove {
+  protected:
+    void SetUp() override {
+        start_with(3);
+        key_ = key_with_owners({self, kB});
+        epoch_of_peers = ring.epoch + 1;
+    }
+    void adopt_newer_ring() {
+        EXPECT_EQ(client_->take(), "");
+        ring.epoch = epoch_of_peers;
+        publish();
+        settle();
+    }
+    void read_with_repair() {
+        EXPECT_EQ((*client_)("GET " + key_), "");
+        confirm(kB, 12345);
+        confirm(kB);
+    }
+};
+
+TEST_F(ReadsUnderAnOldRing, TheReplyLeavesWhenTheRingArrives) {
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    confirm(kB);
+    adopt_newer_ring();
+    EXPECT_EQ(client_->take(), "$-1\r\n");
+}
+
+TEST_F(ReadsUnderAnOldRing, ARepairBeginsAgainWhenTheRingArrives) {
+    read_with_repair();
+    EXPECT_THAT(sent_to(kB, BusKind::read), testing::IsEmpty());
+    adopt_newer_ring();
+    confirm(kB);
+    EXPECT_EQ(client_->take(), "$-1\r\n");
+}
+
+TEST_F(ReadsUnderAnOldRing, AReadFailsIfTheRingNeverArrives) {
+    EXPECT_EQ((*client_)("GET " + key_), "");
+    confirm(kB);
+    pass_deadline();
+    EXPECT_THAT(client_->take(), testing::StartsWith("-NOREPLICAS"));
+}
+
+TEST_F(ReadsUnderAnOldRing, ARepairFailsIfTheRingNeverArrives) {
+    read_with_repair();
+    pass_deadline();
+    EXPECT_THAT(client_->take(), testing::StartsWith("-NOREPLICAS"));
+}
+
 /// D takes this node's place as the only replica of a key that was set before the move.
 class ReadsWhileTheOnlyCopyMoves : public ReadsDuringAMove {
   protected:
