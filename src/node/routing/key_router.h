@@ -49,10 +49,10 @@ class KeyRouter {
     /// For `cluster-redirect yes`. Returns true, and sets the MOVED error, if the client is sent to that
     /// node.
     bool redirects(const RouteInput& in, SlotId slot, NodeId target, bool write);
-    /// True if a key of the command may be only on a former replica (Topology::lacking_handoff()).
-    bool lacks_handoff(const RouteInput& in);
 
   private:
+    /// True if a key of the command may be only on a former replica (Topology::lacking_handoff()).
+    bool lacks_handoff(const RouteInput& in);
     bool must_relay_read(const RouteInput& in, const ShardPlan& plan, ShardId shard) const;
     bool holds_after_ring_step(ClientCore& client, ShardId shard);
     bool admit(const RouteInput& in, const ShardPlan& plan, bool write);

@@ -105,7 +105,8 @@ Routed MultiSlotRouter::read_other_shards(const RouteInput& in, std::span<const 
         const ShardId shard = shard_of(use.slot);
         const bool is_read = others != nullptr && std::ranges::count(*others, shard) != 0;
         if (shard == leading || is_read) continue;
-        if (peers_.plans.trusts_own_copy(shard) && !keys_.lacks_handoff(in)) continue;
+        // A coordinator needs the other replicas too, since they may have failed over without its knowledge.
+        if (peers_.plans.plan(shard).replicas.size() == 1 && peers_.plans.trusts_own_copy(shard)) continue;
         if (terms.level == Consistency::one && peers_.plans.plan(shard).self_owns()) continue;
         if (others == nullptr) others = std::make_unique<std::vector<ShardId>>();
         others->push_back(shard);
