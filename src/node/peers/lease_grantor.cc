@@ -68,7 +68,7 @@ bool LeaseGrantor::is_lagging(const Holder& holder) const {
 /// A write that waits out a promise must still meet its deadline.
 bool LeaseGrantor::may_grant(uint64_t epoch) const {
     return live_.read_leases.load(std::memory_order_relaxed) && epoch == plans_.ring().epoch() &&
-           epoch >= cluster_.epoch_heard() && clock_.request_timeout_ms() >= 2 * ReadLeases::kPromiseMs;
+           !plans_.awaits_newer_ring() && clock_.request_timeout_ms() >= 2 * ReadLeases::kPromiseMs;
 }
 
 void LeaseGrantor::on_request(const PeerLink& link, uint64_t epoch, const LeaseRequest& request) {

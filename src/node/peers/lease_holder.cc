@@ -51,7 +51,7 @@ void LeaseHolder::note_demand(int64_t now_ms) {
 /// The oldest of the replicas' leases, this node's own included. Nothing if one is missing, or has lapsed
 /// since.
 std::optional<int64_t> LeaseHolder::held_since_ms(const ShardPlan& plan) const {
-    if (held_.epoch != plans_.ring().epoch() || held_.epoch < cluster_.epoch_heard()) return std::nullopt;
+    if (held_.epoch != plans_.ring().epoch() || plans_.awaits_newer_ring()) return std::nullopt;
     int64_t since_ms = INT64_MAX, resumed_ms = INT64_MIN;
     for (const Replica& replica : plan.replicas) {
         const auto lease =
