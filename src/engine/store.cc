@@ -289,7 +289,7 @@ Result<RecoveryReport> Store::load() {
     auto log = Log::open(*index_->segments, index_->clock, report->highest_lsn + 1, options_.log);
     if (!log) return fail(log.error());
     index_->log = std::move(*log);
-    index_->log_on.store(options_.log_enabled, std::memory_order_relaxed);
+    index_->log_on.store(options_.log_enabled, std::memory_order_release);
     index_->logs_deltas.store(options_.log_enabled && index_->admits_deltas, std::memory_order_relaxed);
     limit_dirty_bytes(UINT64_MAX);
     merger_ = std::make_unique<TableMerger>(
@@ -348,7 +348,7 @@ SegmentSet& Store::segments() {
     return *index_->segments;
 }
 bool Store::log_enabled() const {
-    return index_->logging();
+    return index_->log_on.load(std::memory_order_acquire);  // I/O threads ask while load() opens the log
 }
 bool Store::is_durable(Lsn lsn) const {
     // A start discards the log until switching it on has ended.
