@@ -348,7 +348,7 @@ SegmentSet& Store::segments() {
     return *index_->segments;
 }
 bool Store::log_enabled() const {
-    return index_->log_on.load(std::memory_order_acquire);  // I/O threads ask while load() opens the log
+    return index_->logging();
 }
 bool Store::is_durable(Lsn lsn) const {
     // A start discards the log until switching it on has ended.

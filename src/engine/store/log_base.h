@@ -67,7 +67,7 @@ class LogBase {
             std::swap(index_.logged_physical[i], index_.logged_physical[j]);
         }
         if (!batch_.empty()) index_.log->append(batch_, index_.clock.wall_ms());
-        index_.log_on.store(true, std::memory_order_relaxed);
+        index_.log_on.store(true, std::memory_order_release);
     }
 
     /// Blocks on the disk and on shard locks. The caller holds the merger's mutex.

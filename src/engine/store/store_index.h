@@ -206,7 +206,8 @@ class StoreIndex {
     bool may_unload(const Record* record) const;
     void unload(const SlotIndex& w, Record* record, HashIndex::Place place);
 
-    bool logging() const { return log_on.load(std::memory_order_relaxed); }
+    /// A thread that sees true may use `log`, which the loading thread has set.
+    bool logging() const { return log_on.load(std::memory_order_acquire); }
     bool log_is_full() const { return logging() && !log->has_room(); }
     /// Blocks on the disk, so no lock may be held. Returns false if the log's buffer stays full.
     bool wait_for_log_room();
