@@ -99,12 +99,27 @@ class OnlyCopy(LargeValuesCase):
     options = ["--replication-factor", "1", "--cluster-coordinators", "all", "--transfer-rate", "1mb",
                "--cluster-request-timeout", "2000"]
 
-    def test_commands_wait_for_a_moving_hash_that_takes_long_to_copy(self):
-        cluster = self.new_cluster().form(1)
-        first, keys = cluster.nodes[0], [f"hash{n}" for n in range(6)]
-        client = self.connect(first)
+    def one_node_with_hashes(self):
+        cluster, keys = self.new_cluster().form(1), [f"hash{n}" for n in range(6)]
+        client = self.connect(cluster.nodes[0])
         for key in keys:
             checked(client.pipeline([["HSET", key, n, PART[:1000]] for n in range(4000)], 200))
+        return cluster, client, keys
+
+    def test_without_sloppy_quorums_reads_wait_for_a_moving_hash_that_is_not_written(self):
+        self.options = [*self.options, "--sloppy-quorum", "no"]
+        cluster, client, keys = self.one_node_with_hashes()
+        cluster.add()
+
+        def read_all_keys_and_check_the_ring():
+            self.assertEqual([client.call("HLEN", key) for key in keys], [4000] * len(keys))
+            return not cluster.why_unsettled(2)
+
+        wait_for("the join has ended", read_all_keys_and_check_the_ring, 120)
+
+    def test_commands_wait_for_a_moving_hash_that_takes_long_to_copy(self):
+        cluster, client, keys = self.one_node_with_hashes()
+        first = cluster.nodes[0]
         cluster.add()
         rounds = itertools.count(1)
 

@@ -96,7 +96,8 @@ void DigestOp::go_on(std::span<const Sent> sent) {
 
 bool DigestOp::ask_one() {
     int best = -1, best_rank = -1;
-    const bool needs_next_owner = quorum_.met() && !overlaps_next_quorums(*plan_, read_.level, quorum_);
+    const bool needs_next_owner =
+        quorum_.met() && !overlaps_next_quorums(*plan_, read_.level, read_.sloppy, quorum_);
     for (size_t i = 0; i < (needs_next_owner ? plan_->replicas.size() : plan_->owners); ++i) {
         const Replica& replica = plan_->replicas[i];
         if (replica.self || !replica.usable || is_asked(replica.id)) continue;
@@ -159,7 +160,7 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
 
 bool DigestOp::is_met() const {
     return quorum_.met() && !peers_.grantor.must_wait_for_any(*plan_, quorum_, read_.begun_ns / 1'000'000) &&
-           overlaps_next_quorums(*plan_, read_.level, quorum_);
+           overlaps_next_quorums(*plan_, read_.level, read_.sloppy, quorum_);
 }
 
 /// After a ring change, the read needs a quorum of the newest ring too (invariant 15).

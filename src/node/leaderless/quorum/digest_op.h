@@ -46,6 +46,7 @@ class DigestOp final : public BusOp {
     struct Read {
         ShardId shard = 0;
         Consistency level = Consistency::quorum;
+        bool sloppy = false;  // as in ConsistencyLevels
         bool resp3 = false;
         bool may_see_other_shards = false;
         bool skipped_coordinator = false;  // as in FirstRead

@@ -61,6 +61,7 @@ JoinOp::JoinOp(PeerLayer& peers, Reconciler& reconciler, ClientCore& client, Sha
       shard_(shard),
       keys_(std::move(keys)),
       terms_(terms),
+      sloppy_(peers.levels.sloppy(client)),
       born_ns_(peers.clock.now_ns()),
       answered_ms_(peers.clock.now_ms()),
       pauses_(peers.fencing.pauses()),
@@ -155,7 +156,7 @@ bool JoinOp::healthy_replicas_suffice() const {
 }
 
 bool JoinOp::lacks_next_owner() const {
-    return terms_.must && !terms_.own_damaged && !overlaps_next_quorums(*plan_, terms_.level, quorum_);
+    return terms_.must && !terms_.own_damaged && !overlaps_next_quorums(*plan_, terms_.level, sloppy_, quorum_);
 }
 
 /// A new replica may have much to be repaired, so it is asked only in place of a replica that stays and is late.
@@ -458,7 +459,7 @@ bool JoinOp::quorum_is_up_to_date() const {
     if (plan_->self >= 0) holders.count(static_cast<size_t>(plan_->self));
     for (const Answer& answer : answers_)
         if (answer.is_up_to_date) holders.count(answer.place);
-    return holders.met() && overlaps_next_quorums(*plan_, level, holders) &&
+    return holders.met() && overlaps_next_quorums(*plan_, level, sloppy_, holders) &&
            !peers_.grantor.must_wait_for_any(*plan_, holders, answered_ms_);
 }
 

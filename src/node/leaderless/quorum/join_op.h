@@ -119,6 +119,7 @@ class JoinOp final : public BusOp {
     const ShardId shard_;
     const std::vector<std::string> keys_;
     JoinTerms terms_;
+    const bool sloppy_;  // as in ConsistencyLevels
     const int64_t born_ns_;
     int64_t answered_ms_;  // monotonic: the latest cells are of that time
     const uint64_t pauses_;  // Fencing::pauses() when it began

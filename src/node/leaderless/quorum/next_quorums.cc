@@ -6,7 +6,7 @@
 
 namespace torc {
 
-bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quorum& answered) {
+bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, bool sloppy, const Quorum& answered) {
     const auto stays = [](const Replica& replica) { return replica.owner && replica.next_owner; };
     if (level == Consistency::one || std::ranges::all_of(plan.replicas, stays)) return true;
     Quorum unanswered = Quorum::after_move(plan, level), new_and_down = unanswered;
@@ -15,15 +15,15 @@ bool overlaps_next_quorums(const ShardPlan& plan, Consistency level, const Quoru
         if (!answered.counted(place)) unanswered.count(place);
         if (!replica.owner && !replica.usable) new_and_down.count(place);
     }
-    return !unanswered.met() || new_and_down.met();
+    return !unanswered.met() || (sloppy && new_and_down.met());
 }
 
-bool next_owner_must_confirm(const ShardPlan& plan, Consistency level, std::string_view cell,
+bool next_owner_must_confirm(const ShardPlan& plan, Consistency level, bool sloppy, std::string_view cell,
                              Stamp before_move) {
-    if (cell.empty() || CellView::of_valid(cell).newest() <= before_move) return false;
+    if (sloppy && (cell.empty() || CellView::of_valid(cell).newest() <= before_move)) return false;
     Quorum own;
     own.count(static_cast<size_t>(plan.self));
-    return !overlaps_next_quorums(plan, level, own);
+    return !overlaps_next_quorums(plan, level, sloppy, own);
 }
 
 }  // namespace torc

@@ -254,7 +254,8 @@ void Replicator::check_read(ClientCore& client, const CommandSpec& spec, Args ar
         peers_.plans.plan(keys.front().shard(), peers_.cluster.placement.most(keys, &KeyRef::bytes));
     if (level == Consistency::one || !plan.self_owns()) return count_local_read(client, level);
     const auto needs_next_owner = [&](const KeyRef& key) {
-        return next_owner_must_confirm(plan, level, peers_.local.cells().cell(key.bytes),
+        return next_owner_must_confirm(plan, level, peers_.levels.sloppy(client),
+                                       peers_.local.cells().cell(key.bytes),
                                        peers_.plans.topology().before_move);
     };
     if (plan.owners == 1 && (plan.replicas.size() == 1 || std::ranges::none_of(keys, needs_next_owner)))
@@ -287,6 +288,7 @@ void Replicator::compare_digests(ClientCore& client, const CommandSpec& spec, Ar
     DigestOp::Read read;
     read.shard = shard;
     read.level = level;
+    read.sloppy = peers_.levels.sloppy(client);
     read.resp3 = client.reply.protocol() == 3;
     read.may_see_other_shards = runs_script(spec);
     for (const KeyRef& key : keys) read.may_see_other_shards |= key.shard() != shard;

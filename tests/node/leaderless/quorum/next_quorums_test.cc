@@ -207,6 +207,11 @@ TEST_F(ReadsWhileTheOnlyCopyMoves, AnEarlierWriteIsShownAtOnce) {
     EXPECT_EQ((*client_)("GET " + key_), "$3\r\nold\r\n");
 }
 
+TEST_F(ReadsWhileTheOnlyCopyMoves, WithoutSloppyQuorumsTheNewReplicaConfirmsAnEarlierWrite) {
+    ASSERT_EQ((*client_)("CONFIG SET sloppy-quorum no"), "+OK\r\n");
+    EXPECT_EQ(read_with_repair(), "$3\r\nold\r\n");
+}
+
 TEST_F(ReadsWhileTheOnlyCopyMoves, AWriteInDoubtIsShownOnceTheNewReplicaHasIt) {
     write_in_doubt("SET " + key_ + " new");
     publish();
