@@ -55,7 +55,8 @@ std::string about_redis_files(const std::vector<std::string>& paths, bool on_clu
     if (paths.empty()) return {};
     return fmt::format(
         "Found data of redis-server: {}. It is not loaded, since {}. `torc import PATH --to HOST:PORT` "
-        "imports it into a running server. The next save renames a snapshot to NAME.stale",
+        "imports it into a running server, and overwrites the keys of the same names. If Torc has imported "
+        "these files before, you can remove them. The next save renames a snapshot to NAME.stale",
         fmt::join(paths, ", "),
         on_cluster ? "a cluster node doesn't import it automatically"
                    : "this directory already holds Torc data");
