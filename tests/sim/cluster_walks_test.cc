@@ -126,6 +126,21 @@ TEST_F(ClusterWalks, AWalkThatWaitsForARestartingNodeMissesNoKey) {
     EXPECT_THAT(reply_tree(*page).items.at(1).items, testing::SizeIs(60));
 }
 
+TEST_F(ClusterWalks, OtherReplicasAnswerForANodeThatHasJustFailed) {
+    form_without_transactions(5);
+    std::string sets = "PING";
+    for (int i = 0; i < 60; ++i) sets += fmt::format("\r\nSET k{} 1", i);
+    call(1, sets);
+    cluster_.crash(4);
+    const Reply keys = send(1, 1, "KEYS k*"), any = send(2, 1, "RANDOMKEY");
+    EXPECT_EQ(call(0, "DBSIZE"), ":60\r\n");
+    ASSERT_TRUE(run_until([&] { return !keys->empty() && !any->empty(); }));
+    EXPECT_THAT(*keys, testing::StartsWith("*60\r\n"));
+    EXPECT_THAT(*any, testing::HasSubstr("\r\nk"));
+    cluster_.freeze(3);
+    EXPECT_EQ(call(0, "DBSIZE"), ":60\r\n");
+}
+
 TEST_F(ClusterWalks, KeysOfOtherNodesStayUntilTheCommandHasRun) {
     form_without_transactions(4);
     std::string adds = "PING", sources;

@@ -22,7 +22,7 @@ class Gather : public std::enable_shared_from_this<Gather> {
     Gather(GatherKind kind, bool resp3, ReplyTicket ticket)
         : kind_(kind), resp3_(resp3), ticket_(std::move(ticket)) {}
 
-    /// A part is expected; `places`: where its elements belong. Returns its number. All before the first
+    /// A part is expected; `places`: where its elements belong. Returns its number. All before the last
     /// part(). The first part of GatherKind::pages has the two slots of combine_scans() as its places.
     size_t expect(std::vector<size_t> places = {});
     /// GatherKind::pages needs the slots of the keys.

@@ -34,6 +34,17 @@ ForwardedRequest read_request(Args words, ShardId shard, NodeId node) {
     return request;
 }
 
+void copy_client_fields(const ForwardedRequest& from, ForwardedRequest& to) {
+    to.session = from.session;
+    to.origin = from.origin;
+    to.commands.db = from.commands.db;
+    to.trace = from.trace;
+    to.resp3 = from.resp3;
+    to.readonly = from.readonly;
+    to.read_level = from.read_level;
+    to.write_level = from.write_level;
+}
+
 /// The command itself reports a COUNT that is no positive number.
 int64_t count_of_scan(Args args) {
     int64_t count = ScanOptions().count;
@@ -56,6 +67,14 @@ ShardSet assigned_shards(const RouteInput& in) {
 }
 
 }  // namespace
+
+/// One node's part of KEYS, DBSIZE or RANDOMKEY.
+struct KeylessRouter::Share {
+    std::shared_ptr<Gather> whole;
+    ForwardedRequest request;
+    ShardSet shards;
+    int retries = 0;  // that are left
+};
 
 Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
     const Spread spread = in.spec().spread;
@@ -167,7 +186,52 @@ Routed KeylessRouter::ask_all_owners(const RouteInput& in) {
         if (owner == 0) return refuse_without_replica(in, shard);
         shares[owner].set(shard);
     }
-    return gather(in, requests_for(shares, in.args));
+    constexpr int kRetries = 2;  // a suspect keeps its shards until it is declared down
+    const auto whole = forwarder_.begin_gather(in.client, in.spec().gather);
+    std::vector<ForwardedRequest> parts = requests_for(shares, in.args);
+    for (ForwardedRequest& part : parts) forwarder_.bind_part(in.client, whole, whole->expect(), part);
+    for (ForwardedRequest& part : parts) {
+        const ShardSet& shards = shares[part.node];
+        send_share({whole, std::move(part), shards, kRetries});
+    }
+    return Routed::elsewhere;
+}
+
+void KeylessRouter::send_share(Share sent) {
+    ForwardedRequest attempt = read_request(sent.request.commands.views().front(), 0, sent.request.node);
+    copy_client_fields(sent.request, attempt);
+    attempt.done = [this, share = std::make_shared<Share>(std::move(sent))](std::string_view reply) {
+        if (!reply.starts_with("-NOREPLICAS") || !reassign(*share)) share->request.done(reply);
+    };
+    forwarder_.send(std::move(attempt));
+}
+
+/// Asks other replicas for the shards of a node that has failed. Returns false if they can't take its place,
+/// as when they may lack keys with a reduced replication factor.
+bool KeylessRouter::reassign(Share& failed) {
+    ClientCore* const client = failed.request.client();
+    if (client == nullptr || failed.retries == 0 || takes_shards(failed.request.node) ||
+        !peers_.cluster.placement.is_plain())
+        return false;
+    Shares shares;
+    for_each_shard(failed.shards, [&](ShardId shard) {
+        shares[shown_owner(peers_.plans.topology(), peers_.cluster, shard)].set(shard);
+    });
+    for (const auto& [owner, shards] : shares)
+        if (owner != failed.request.node && !takes_shards(owner)) return false;
+    const std::vector<std::string_view> words = failed.request.commands.views().front();
+    std::vector<Share> next;
+    for (ForwardedRequest& part : requests_for(shares, Args(words).subspan(2))) {
+        if (next.empty())  // the first takes the place of the failed part
+            part.done = std::move(failed.request.done);
+        else
+            forwarder_.bind_part(*client, failed.whole, failed.whole->expect(), part);
+        copy_client_fields(failed.request, part);  // the client may have changed its database since
+        const ShardSet& shards = shares[part.node];
+        next.push_back({failed.whole, std::move(part), shards, failed.retries - 1});
+    }
+    for (Share& share : next) send_share(std::move(share));
+    return true;
 }
 
 Routed KeylessRouter::route_key_counts(const RouteInput& in) {

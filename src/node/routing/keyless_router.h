@@ -36,6 +36,7 @@ class KeylessRouter {
 
   private:
     using Shares = std::map<NodeId, ShardSet>;
+    struct Share;
 
     Routed route_by_cursor(const RouteInput& in);
     Routed scan_from(const RouteInput& in, ShardId shard, NodeId node, unsigned end_shard);
@@ -44,6 +45,8 @@ class KeylessRouter {
     static std::vector<ForwardedRequest> requests_for(const Shares& shares, Args words);
     Routed gather(const RouteInput& in, std::vector<ForwardedRequest> parts, std::vector<size_t> places = {});
     Routed ask_all_owners(const RouteInput& in);
+    void send_share(Share sent);
+    bool reassign(Share& failed);
 
     PeerLayer& peers_;
     const CommandRules& rules_;
