@@ -196,6 +196,58 @@ TEST_F(LevelPlanes, ACommandOverSeveralSlotsRegroupsTheKeys) {
     EXPECT_TRUE(ring(1).has_one_group && ring(1).groups_since > since);
 }
 
+class AbortedRegrouping : public LevelPlanes {
+  protected:
+    void SetUp() override {
+        form(3);
+        ask(1, {Kind::add_prefix, "a"});
+        ASSERT_EQ(outcome_after(300), "OK");
+        host(1).ends_syncs = false;
+        ASSERT_LT(ms_until_next_attempt(), 500);
+    }
+    /// A client of node 2 sends a command on several slots all the while.
+    int64_t ms_until_next_attempt() {
+        int64_t waited_ms = 0;
+        for (; waited_ms < 60'000 && !ring(2).is_switching(); waited_ms += 100) {
+            core(2).switch_request.make("RENAME");
+            run_ms(100);
+        }
+        return waited_ms;
+    }
+    void restart_a_member() {
+        kill(3);
+        run_ms(200);
+        ASSERT_FALSE(ring(2).is_switching());
+        start_again(3, {1});
+    }
+};
+
+TEST_F(AbortedRegrouping, IsRepeatedSoonAfterOneRestart) {
+    restart_a_member();
+    EXPECT_LT(ms_until_next_attempt(), 3000);
+    host(1).ends_syncs = true;
+    run_ms(500);
+    EXPECT_TRUE(ring(2).has_one_group);
+}
+
+TEST_F(AbortedRegrouping, WaitsLongerOnlyWhileAbortsRecur) {
+    for (const int64_t delay_ms : {1000, 2000, 4000, 8000, 16'000, 30'000, 30'000}) {
+        restart_a_member();
+        EXPECT_LT(std::abs(ms_until_next_attempt() - delay_ms), 1000) << delay_ms;
+    }
+    core(2).switch_request.take();
+    restart_a_member();
+    run_ms(61'000);
+    EXPECT_LT(ms_until_next_attempt(), 500);
+    restart_a_member();
+    EXPECT_LT(ms_until_next_attempt(), 3000);
+}
+
+TEST_F(AbortedRegrouping, WaitsLongAfterATimeout) {
+    run_ms(LevelSwitcher::kLongestSwitchMs + 500);
+    EXPECT_LT(std::abs(ms_until_next_attempt() - 30'000), 1000);
+}
+
 TEST_F(LevelPlanes, ARingThatShrinksToOneCoordinatorFormsOneGroup) {
     linearizable_ = {1};
     coordinators_ = Coordinators::all;

@@ -17,8 +17,8 @@ namespace {
 constexpr int64_t kProposerGraceMs = 1'000;
 /// Without a majority a switch can't even be aborted. Its request then ends after this time.
 constexpr int64_t kLongestChangeMs = LevelSwitcher::kLongestWaitMs + 2 * LevelSwitcher::kLongestSwitchMs;
-/// After an abort only an operator can start a switch for this long, because each attempt pauses commands.
-constexpr int64_t kRegroupingPauseMs = 30'000;
+/// After an abort only an operator can start a switch for a while, because each attempt pauses commands.
+constexpr int64_t kShortestRegroupingDelayMs = 1'000, kLongestRegroupingDelayMs = 30'000;
 
 std::unexpected<Error> undecided(const LevelChange& change) {
     return fail(
@@ -176,7 +176,7 @@ std::optional<RingStep> LevelSwitcher::poll_switch(const Topology& topology, int
     if (!was_troubled) trouble_ = trouble_of_switch(topology, now_ms);
     if (trouble_.empty() && reports_.member_before(ring, SwitchStage::ready) != 0) return std::nullopt;
     if (!trouble_.empty() && !was_troubled) {
-        next_regrouping_ms_ = now_ms + kRegroupingPauseMs;
+        delay_regrouping(ring, now_ms);
         log_warning("{} has to be aborted: {}", name_of_switch(ring), trouble_);
     }
     // The member that has failed may be the proposer.
@@ -298,6 +298,19 @@ std::nullopt_t LevelSwitcher::end_change(Result<void> outcome) {
     changes_.end_current(std::move(outcome));
     attempt_.reset();
     return std::nullopt;
+}
+
+/// Commands on several slots wait for the next attempt, so the delay is short after a single failure of a
+/// member. It doubles while aborts recur. A switch that ran out of time would probably do so again.
+void LevelSwitcher::delay_regrouping(const RingState& ring, int64_t now_ms) {
+    if (now_ms - switch_since_ms_ >= time_for_switch_ms(ring))
+        regrouping_delay_ms_ = kLongestRegroupingDelayMs;
+    else if (now_ms - next_regrouping_ms_ > kLongestRegroupingDelayMs)
+        regrouping_delay_ms_ = kShortestRegroupingDelayMs;
+    else
+        regrouping_delay_ms_ =
+            std::clamp(2 * regrouping_delay_ms_, kShortestRegroupingDelayMs, kLongestRegroupingDelayMs);
+    next_regrouping_ms_ = now_ms + regrouping_delay_ms_;
 }
 
 /// Forms one group for a command that needs several slots, or when a ring with the setting `one` has shrunk

@@ -128,6 +128,7 @@ class LevelSwitcher {
     Obstacle obstacle_to(const Topology& topology, const LevelSwitch& wanted,
                          LevelChange::Kind kind = LevelChange::Kind::set_coordinators) const;
     std::nullopt_t end_change(Result<void> outcome);
+    void delay_regrouping(const RingState& ring, int64_t now_ms);
     void regroup_if_wanted(const Topology& topology, int64_t now_ms);
 
     ClusterCore& cluster_;
@@ -144,6 +145,7 @@ class LevelSwitcher {
 
     std::optional<Attempt> attempt_;
     int64_t next_regrouping_ms_ = 0;
+    int64_t regrouping_delay_ms_ = 0;  // after the latest abort
 };
 
 }  // namespace torc
