@@ -141,6 +141,85 @@ TEST_F(ClusterWalks, OtherReplicasAnswerForANodeThatHasJustFailed) {
     EXPECT_EQ(call(0, "DBSIZE"), ":60\r\n");
 }
 
+/// A coordinator fails after it has acknowledged writes that only the third replica has received.
+class WalksAfterFailover : public ClusterWalks {
+  protected:
+    void fail_over(const std::string& coordinators) {
+        form(3);
+        ASSERT_EQ(call(0, "TORC.RING COORDINATORS " + coordinators), "+OK\r\n");
+        cluster_.run_for(5 * kS);
+        const auto owners = core(0).topology()->ring->owners(shard_of(key_slot("t")));
+        for (unsigned machine = 0; machine < 3; ++machine) {
+            const NodeId id = cluster_.machine(machine).id;
+            (id == owners[0] ? first_ : id == owners[1] ? second_ : third_) = machine;
+        }
+        ASSERT_EQ(call(first_, "SET {t}deleted 1"), "+OK\r\n");
+        cluster_.run_for(kS);
+        fail_after("DEL {t}deleted\r\nMSET {t}a 1 {t}b 1", ":1\r\n+OK\r\n");
+    }
+    void fail_after(const std::string& writes, const std::string& replies) {
+        cluster_.net.set_relaying(false);
+        cluster_.net.cut(first_, second_, true);
+        ASSERT_EQ(call(first_, writes), replies);
+        cluster_.net.break_links(first_, second_);
+        cluster_.crash(first_);
+        cluster_.net.heal();
+    }
+    int64_t keys_on_second() { return core(second_).cells[shard_of(key_slot("t"))].keys; }
+    static auto has_the_acknowledged_keys() {
+        using testing::HasSubstr;
+        return testing::AllOf(HasSubstr("{t}a"), HasSubstr("{t}b"), testing::Not(HasSubstr("deleted")));
+    }
+
+    unsigned first_ = 0, second_ = 0, third_ = 0;
+};
+
+TEST_F(WalksAfterFailover, KeysHasThemAtOnce) {
+    fail_over("ALL");
+    ASSERT_EQ(keys_on_second(), 1);
+    EXPECT_THAT(call(third_, "KEYS *"), has_the_acknowledged_keys());
+}
+
+TEST_F(WalksAfterFailover, AScanOnTheFallbackCoordinatorHasThem) {
+    fail_over("ONE");
+    cluster_.run_for(5 * kS);
+    ASSERT_EQ(keys_on_second(), 1);
+    EXPECT_THAT(scan(second_), has_the_acknowledged_keys());
+}
+
+TEST_F(WalksAfterFailover, AForwardedScanHasThem) {
+    fail_over("ONE");
+    EXPECT_THAT(scan(third_), has_the_acknowledged_keys());
+}
+
+TEST_F(WalksAfterFailover, DbsizeCountsThemAfterEachFailover) {
+    fail_over("ALL");
+    EXPECT_EQ(call(second_, "DBSIZE"), ":2\r\n");
+    ASSERT_TRUE(cluster_.start(first_));
+    cluster_.run_for(15 * kS);
+    fail_after("SET {t}c 1", "+OK\r\n");
+    cluster_.run_for(5 * kS);
+    ASSERT_EQ(keys_on_second(), 2);
+    EXPECT_EQ(call(second_, "DBSIZE"), ":3\r\n");
+}
+
+TEST_F(WalksAfterFailover, AFlushDeletesThemAlthoughTheComparisonIsSlow) {
+    fail_over("ONE");
+    cluster_.run_for(5 * kS);
+    cluster_.net.set_clog(third_, second_, 150 * kMs);
+    ASSERT_TRUE(run_until([&] { return call(second_, "FLUSHALL") == "+OK\r\n"; }));
+    EXPECT_EQ(call(third_, "EXISTS {t}a {t}b"), ":0\r\n");
+}
+
+TEST_F(WalksAfterFailover, ASlowComparisonGivesAnErrorAndNoWrongCount) {
+    fail_over("ONE");
+    cluster_.run_for(5 * kS);
+    cluster_.net.set_clog(third_, second_, 150 * kMs);
+    EXPECT_THAT(call(third_, "DBSIZE"), testing::StartsWith("-TRYAGAIN A node is catching up"));
+    cluster_.run_for(5 * kS);
+    EXPECT_EQ(call(third_, "DBSIZE"), ":2\r\n");
+}
+
 TEST_F(ClusterWalks, KeysOfOtherNodesStayUntilTheCommandHasRun) {
     form_without_transactions(4);
     std::string adds = "PING", sources;

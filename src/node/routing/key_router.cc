@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/own_share.h"
@@ -198,8 +199,18 @@ Routed KeyRouter::route_flush(const RouteInput& in) {
     if (must_relay(in.client, plan, shard) || (!plan.self_owns() && plan.best >= 0))
         return forward_or_redirect(in, static_cast<SlotId>(shard * kSlotsPerShard), plan, true);
     if (peers_.levels.level(in.client, true) == Consistency::one) return Routed::here;
-    return holds_after_ring_step(in.client, shard) || catch_up_.holds(in.client, shard) ? Routed::wait
-                                                                                        : Routed::here;
+    if (holds_after_ring_step(in.client, shard)) return Routed::wait;
+    const Routed routed = catch_up_for_walk(in, ShardSet().set(shard));
+    return routed == Routed::here && catch_up_.holds(in.client, shard) ? Routed::wait : routed;
+}
+
+Routed KeyRouter::catch_up_for_walk(const RouteInput& in, const ShardSet& assigned) {
+    if (has_only_linearizable_cells(peers_.plans.ring())) return Routed::here;
+    if (catch_up_.holds_walk(in.client, assigned)) return Routed::wait;
+    if (!in.client.cluster.attempt.is_behind) return Routed::here;
+    return in.refuse(
+        "TRYAGAIN A node is catching up after a failover. At consistency level ONE the command runs anyway, "
+        "and may miss keys");
 }
 
 bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan, ShardId shard) const {

@@ -40,6 +40,9 @@ class KeyRouter {
     Routed read_replicas(const RouteInput& in, ShardId shard, JoinTerms terms, bool write);
     /// Returns Routed::here unless the command has a script that needs the shard in sync first (catch_up.h).
     Routed wait_for_catch_up(const RouteInput& in, ShardId shard);
+    /// Returns Routed::here once this node has all acknowledged keys of the shards that it coordinates, and
+    /// of those that the walk's sender has `assigned` to it.
+    Routed catch_up_for_walk(const RouteInput& in, const ShardSet& assigned);
     /// True if a write that a peer sent here must go on to another node. The peer may not know yet that this
     /// node has handed the shard over, or has lost it by a pause or by suspicion.
     bool must_relay(const ClientCore& client, const ShardPlan& plan, ShardId shard) const;

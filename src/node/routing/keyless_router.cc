@@ -84,6 +84,15 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
         return in.client.replies->empty() ? Routed::here : in.wait_for_replies();
     }
     if (spread == Spread::this_node) return Routed::here;
+    const Routed routed = route_walk(in);
+    if (routed != Routed::here || !walks_keys(in.spec()) ||
+        peers_.levels.level(in.client, flushes_keys(in.spec())) == Consistency::one)
+        return routed;
+    return keys_.catch_up_for_walk(in, in.is_from_client() ? ShardSet() : assigned_shards(in));
+}
+
+Routed KeylessRouter::route_walk(const RouteInput& in) {
+    const Spread spread = in.spec().spread;
     if (!in.is_from_client()) return admit_forwarded_walk(peers_, in, assigned_shards(in));
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
     if (walks_own_share(peers_, in)) return Routed::here;

@@ -38,6 +38,7 @@ class KeylessRouter {
     using Shares = std::map<NodeId, ShardSet>;
     struct Share;
 
+    Routed route_walk(const RouteInput& in);
     Routed route_by_cursor(const RouteInput& in);
     Routed scan_from(const RouteInput& in, ShardId shard, NodeId node, unsigned end_shard);
     unsigned end_of_scan(const RouteInput& in, ShardId first) const;

@@ -9,6 +9,17 @@
 #include "node/peers/peer_layer.h"
 
 namespace torc {
+namespace {
+
+/// True if the preferred coordinator may have acknowledged writes without this replica, and never send them.
+/// A node that has only a faulty disk goes on sending.
+bool may_lack_writes(const ShardPlan& plan) {
+    if (!plan.self_owns() || plan.owners <= 2 || plan.first < 0 || plan.first == plan.self) return false;
+    const Replica& preferred = plan.replicas[static_cast<size_t>(plan.first)];
+    return !preferred.alive || preferred.disk == DiskState::healthy;
+}
+
+}  // namespace
 
 CatchUp::CatchUp(PeerLayer& peers, Compare compare) : peers_(peers), compare_(std::move(compare)) {}
 
@@ -19,8 +30,7 @@ bool CatchUp::holds(ClientCore& client, ShardId shard) {
     if (state.attempt.caught_up) return false;
     state.attempt.is_behind = false;
     if (!needs_all && peers_.plans.trusts_own_copy(shard)) return false;
-    const ClusterCore& cluster = peers_.cluster;
-    const View view{peers_.plans.topology().version, cluster.unsettle_count(), cluster.taken_shards()};
+    const View view = current_view();
     if (std::exchange(view_, view) != view) passes_.clear();
     std::shared_ptr<Pass>& pass = passes_[needs_all ? 0 : shard];
     if (pass == nullptr) pass = begin(needs_all ? ~ShardSet() : ShardSet().set(shard));
@@ -29,20 +39,60 @@ bool CatchUp::holds(ClientCore& client, ShardId shard) {
            pause(client, pass);
 }
 
+bool CatchUp::holds_walk(ClientCore& client, const ShardSet& assigned) {
+    ClusterClient& state = client.cluster;
+    refresh_fallback();
+    if (fallback_.pass == nullptr && fallback_.shards.any()) {
+        fallback_.pass = begin(fallback_.shards);
+        fallback_.pass->is_last_wait = false;
+    }
+    std::shared_ptr<Pass> pass = fallback_.pass;
+    const auto is_behind = [&pass] { return pass != nullptr && !pass->lacking.empty(); };
+    // The sender may have learned of a failure before this node.
+    if (const ShardSet others = assigned & fallback_.of_others;
+        others.any() && !is_behind() && !state.attempt.caught_up)
+        pass = begin(others);
+    state.command.needs_catch_up = state.attempt.is_behind = is_behind();
+    return is_behind() && pause(client, pass);
+}
+
+CatchUp::View CatchUp::current_view() const {
+    return {peers_.plans.topology().version, peers_.cluster.unsettle_count(), peers_.cluster.taken_shards()};
+}
+
+/// Keeps the pass if no other node can have coordinated its shards. The topology changes all the time while a
+/// peer catches up, and a SCAN must not wait for a new pass at each step.
+void CatchUp::refresh_fallback() {
+    const View view = current_view();
+    if (view == fallback_.view) return;
+    const Fallback before = std::exchange(fallback_, {});
+    fallback_.view = view;
+    for (ShardId shard = 0; shard < kShards; ++shard)
+        if (const ShardPlan& plan = peers_.plans.plan(shard); may_lack_writes(plan))
+            (plan.best == plan.self ? fallback_.shards : fallback_.of_others).set(shard);
+    // A suspect may still coordinate, so the pass is repeated when it is declared down.
+    fallback_.usable_peers = std::ranges::count_if(peers_.plans.topology().peers, &Peer::usable);
+    if (before.pass == nullptr || fallback_.shards.none()) return;
+    const bool is_stuck = !before.pass->lacking.empty() && !is_running(*before.pass);
+    if (!is_stuck && (fallback_.shards & ~before.shards).none() &&
+        fallback_.usable_peers >= before.usable_peers && view.unsettles == before.view.unsettles)
+        fallback_.pass = before.pass;
+}
+
 bool CatchUp::pause(ClientCore& client, const std::shared_ptr<Pass>& pass) {
     constexpr int64_t kMaxWaitMs = 10'000;
     if (client.cluster.command.needs_catch_up) {
         pass->retry_until_ms = peers_.clock.now_ms() + kMaxWaitMs;
         if (std::ranges::count(awaited_, pass) == 0) awaited_.push_back(pass);
     }
-    const auto is_over = [this, pass, &state = client.cluster, topology = view_.topology] {
+    const auto is_over = [this, pass, &state = client.cluster, topology = peers_.plans.topology().version] {
         if (pass->is_awaited) return false;
         // A pass under a newer topology may succeed where this one has failed.
         if (state.command.needs_catch_up && !pass->lacking.empty())
             return topology != peers_.plans.topology().version && !is_running(*pass);
         // The pass counts even under a newer view, or the script might wait for ever. A stall of this node
         // voids it.
-        state.attempt.caught_up = pass->pauses == peers_.fencing.pauses();
+        state.attempt.caught_up = pass->is_last_wait && pass->pauses == peers_.fencing.pauses();
         state.attempt.is_behind = !pass->lacking.empty();
         return true;
     };
@@ -98,6 +148,7 @@ void CatchUp::advance(const std::shared_ptr<Pass>& pass) {
 }
 
 void CatchUp::on_timer() {
+    if (fallback_.pass != nullptr) refresh_fallback();
     const int64_t now_ms = peers_.clock.now_ms();
     std::erase_if(awaited_, [now_ms](const std::shared_ptr<Pass>& pass) {
         return !pass->is_awaited && (pass->lacking.empty() || now_ms >= pass->retry_until_ms);

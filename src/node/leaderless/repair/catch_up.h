@@ -5,6 +5,9 @@
 // After half the request timeout a script runs anyway, since most use only their declared keys. If it reaches
 // for another key before a majority was compared, it is taken back (script_retry.h) and waits on.
 //
+// KEYS, SCAN, the flushes and their kin name no keys either. On a fallback coordinator they wait until a
+// majority was compared. That holds for as long as the node goes on coordinating those shards.
+//
 // Thread rule: its worker's thread.
 #pragma once
 
@@ -33,6 +36,8 @@ class CatchUp {
     /// True when the client's script for this shard has to wait. The client is paused then, and woken later.
     /// Otherwise Attempt::is_behind tells whether this node may still lack acknowledged writes.
     bool holds(ClientCore& client, ShardId shard);
+    /// The same for a walk of the shards that this node coordinates, and of those `assigned` to it.
+    bool holds_walk(ClientCore& client, const ShardSet& assigned);
     void on_timer();
 
   private:
@@ -55,8 +60,19 @@ class CatchUp {
         int64_t retry_until_ms = 0;      // for scripts that were taken back
         uint64_t pauses = 0;             // Fencing::pauses() when it began
         bool is_awaited = true;
+        bool is_last_wait = true;  // a command that has waited for this pass waits for no other
+    };
+    /// The shards of which this node is the fallback coordinator.
+    struct Fallback {
+        View view;
+        ShardSet shards;
+        ShardSet of_others;  // this node is a later replica of these, and another node coordinates them
+        int64_t usable_peers = 0;
+        std::shared_ptr<Pass> pass;  // null until a walk needs it
     };
 
+    View current_view() const;
+    void refresh_fallback();
     bool pause(ClientCore& client, const std::shared_ptr<Pass>& pass);
     std::shared_ptr<Pass> begin(const ShardSet& shards);
     void add_comparisons(Pass& pass, ShardId shard);
@@ -66,6 +82,7 @@ class CatchUp {
 
     PeerLayer& peers_;
     const Compare compare_;
+    Fallback fallback_;
     View view_;
     std::map<ShardId, std::shared_ptr<Pass>> passes_;  // begun under view_
     std::vector<std::shared_ptr<Pass>> awaited_;       // begun under any view
