@@ -73,7 +73,7 @@ struct KeylessRouter::Share {
     std::shared_ptr<Gather> whole;
     ForwardedRequest request;
     ShardSet shards;
-    int retries = 0;  // that are left
+    int retries_left = 0;
 };
 
 Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
@@ -85,9 +85,7 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
     }
     if (spread == Spread::this_node) return Routed::here;
     const Routed routed = route_walk(in);
-    if (routed != Routed::here || !walks_keys(in.spec()) ||
-        peers_.levels.level(in.client, flushes_keys(in.spec())) == Consistency::one)
-        return routed;
+    if (routed != Routed::here || !needs_whole_copies(peers_, in.client, in.spec())) return routed;
     return keys_.catch_up_for_walk(in, in.is_from_client() ? ShardSet() : assigned_shards(in));
 }
 
@@ -156,6 +154,15 @@ unsigned KeylessRouter::end_of_scan(const RouteInput& in, ShardId first) const {
     return end;
 }
 
+/// Groups the shards by the node that answers for them. Node 0 gets those that have no usable replica.
+KeylessRouter::Shares KeylessRouter::shares_of(const ShardSet& shards) const {
+    Shares shares;
+    for_each_shard(shards, [&](ShardId shard) {
+        shares[shown_owner(peers_.plans.topology(), peers_.cluster, shard)].set(shard);
+    });
+    return shares;
+}
+
 /// True if the owner is alive, and understands the prefix kForShards.
 bool KeylessRouter::takes_shards(NodeId owner) const {
     if (owner == peers_.cluster.self) return true;
@@ -219,13 +226,10 @@ void KeylessRouter::send_share(Share sent) {
 /// as when they may lack keys with a reduced replication factor.
 bool KeylessRouter::reassign(Share& failed) {
     ClientCore* const client = failed.request.client();
-    if (client == nullptr || failed.retries == 0 || takes_shards(failed.request.node) ||
+    if (client == nullptr || failed.retries_left == 0 || takes_shards(failed.request.node) ||
         !peers_.cluster.placement.is_plain())
         return false;
-    Shares shares;
-    for_each_shard(failed.shards, [&](ShardId shard) {
-        shares[shown_owner(peers_.plans.topology(), peers_.cluster, shard)].set(shard);
-    });
+    Shares shares = shares_of(failed.shards);
     for (const auto& [owner, shards] : shares)
         if (owner != failed.request.node && !takes_shards(owner)) return false;
     const std::vector<std::string_view> words = failed.request.commands.views().front();
@@ -237,7 +241,7 @@ bool KeylessRouter::reassign(Share& failed) {
             forwarder_.bind_part(*client, failed.whole, failed.whole->expect(), part);
         copy_client_fields(failed.request, part);  // the client may have changed its database since
         const ShardSet& shards = shares[part.node];
-        next.push_back({failed.whole, std::move(part), shards, failed.retries - 1});
+        next.push_back({failed.whole, std::move(part), shards, failed.retries_left - 1});
     }
     for (Share& share : next) send_share(std::move(share));
     return true;
@@ -251,9 +255,7 @@ Routed KeylessRouter::route_key_counts(const RouteInput& in) {
         !peers_.cluster.gathered() || peers_.plans.ring().owned(self).all() ||
         !info_shows_keyspace(in.args.subspan(1)))
         return Routed::here;
-    Shares shares;
-    for (ShardId shard = 0; shard < kShards; ++shard)
-        shares[shown_owner(peers_.plans.topology(), peers_.cluster, shard)].set(shard);
+    const Shares shares = shares_of(~ShardSet());
     if (!std::ranges::all_of(shares, [this](const auto& share) { return takes_shards(share.first); }))
         return Routed::here;
     const std::string_view words[] = {in.spec().name, "keyspace", kInfoOfShare};

@@ -42,6 +42,7 @@ class KeylessRouter {
     Routed route_by_cursor(const RouteInput& in);
     Routed scan_from(const RouteInput& in, ShardId shard, NodeId node, unsigned end_shard);
     unsigned end_of_scan(const RouteInput& in, ShardId first) const;
+    Shares shares_of(const ShardSet& shards) const;
     bool takes_shards(NodeId owner) const;
     static std::vector<ForwardedRequest> requests_for(const Shares& shares, Args words);
     Routed gather(const RouteInput& in, std::vector<ForwardedRequest> parts, std::vector<size_t> places = {});

@@ -18,12 +18,6 @@ constexpr std::string_view kWalkLacksReplicas =
     "NOREPLICAS too few replicas of some keys are up. At consistency level ONE the command runs anyway, and "
     "may miss keys";
 
-bool needs_whole_copies(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec) {
-    const RingTable& ring = peers.plans.ring();
-    return walks_keys(spec) && ring.owners(0).size() > 1 && !has_only_linearizable_cells(ring) &&
-           peers.levels.level(client, spec.spread == Spread::flush) != Consistency::one;
-}
-
 /// The lowest replication factor among the keys that the walk's pattern may match.
 Copies min_copies_of_walk(const KeyPlacement& placement, const CommandSpec& spec, Args args) {
     std::string_view pattern = spec.spread == Spread::to_nodes && args.size() == 2 ? args[1] : "";
@@ -74,6 +68,12 @@ std::string_view refusal_of_walk(PeerLayer& peers, const ClientCore& client, con
 }
 
 }  // namespace
+
+bool needs_whole_copies(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec) {
+    const RingTable& ring = peers.plans.ring();
+    return walks_keys(spec) && ring.owners(0).size() > 1 && !has_only_linearizable_cells(ring) &&
+           peers.levels.level(client, spec.spread == Spread::flush) != Consistency::one;
+}
 
 Routed admit_walks(PeerLayer& peers, const RouteInput& in) {
     constexpr int64_t kMaxWaitMs = 10'000;

@@ -9,6 +9,10 @@
 
 namespace torc {
 
+/// True if the command walks replicated leaderless keys at a level above ONE, so it must not miss any of
+/// them.
+bool needs_whole_copies(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec);
+
 /// Returns Routed::here if the walk, or each walk of the transaction, may be routed now. The command waits up
 /// to 10 s for replicas that are catching up.
 Routed admit_walks(PeerLayer& peers, const RouteInput& in);

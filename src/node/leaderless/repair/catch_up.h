@@ -5,8 +5,8 @@
 // After half the request timeout a script runs anyway, since most use only their declared keys. If it reaches
 // for another key before a majority was compared, it is taken back (script_retry.h) and waits on.
 //
-// KEYS, SCAN, the flushes and their kin name no keys either. On a fallback coordinator they wait until a
-// majority was compared. That holds for as long as the node goes on coordinating those shards.
+// KEYS, SCAN, DBSIZE, RANDOMKEY and the flushes name no keys either. On a fallback coordinator they wait
+// until the node has compared its shards with a majority. Later commands reuse that comparison.
 //
 // Thread rule: its worker's thread.
 #pragma once
@@ -36,7 +36,9 @@ class CatchUp {
     /// True when the client's script for this shard has to wait. The client is paused then, and woken later.
     /// Otherwise Attempt::is_behind tells whether this node may still lack acknowledged writes.
     bool holds(ClientCore& client, ShardId shard);
-    /// The same for a walk of the shards that this node coordinates, and of those `assigned` to it.
+    /// Pauses a command such as KEYS, and returns true, while this node may lack a failed coordinator's
+    /// writes. The check covers the shards that this node has taken over, and those that the command's sender
+    /// has `assigned` to it. If the wait has timed out, the result is false and Attempt::is_behind is set.
     bool holds_walk(ClientCore& client, const ShardSet& assigned);
     void on_timer();
 
