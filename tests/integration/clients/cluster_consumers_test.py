@@ -11,7 +11,7 @@ import sys
 import time
 import unittest
 
-from harness.cluster import default_cluster, sharded_cluster, tag_of
+from harness.cluster import default_cluster, sharded_cluster
 from harness.node import Workplace
 from harness.wait import wait_for
 
@@ -25,7 +25,7 @@ class NodeConsumers(unittest.TestCase):
             if is_sharded:
                 cluster = sharded_cluster(SERVER, root, "--notify-keyspace-events", "Ex")
                 own, *others = cluster.nodes
-                environment["TORC_OWN_TAG"] = tag_of(own, "visit")
+                environment["TORC_SHARDED"] = "1"
             else:
                 cluster, own, others = default_cluster(SERVER, root, "--notify-keyspace-events", "Ex")
                 cluster.switch_to(others[0])

@@ -260,15 +260,15 @@ test("node-redis and expired events: who listens hears a session end", async () 
   const listener = await nodeRedis();
   const ended = [];
   await listener.subscribe("__keyevent@0__:expired", (key) => ended.push(key));
-  // A node of a sharded ring publishes the events of its own slots.
-  const first = `${process.env.TORC_OWN_TAG ?? "visit"}:1`;
-  await client.set(first, "x", { PX: 100 });
-  await until(() => ended.includes(first), "the first session ends");
+  // A node of a sharded ring publishes only the events of its own slots, and a node that joins takes some of those.
+  const sessions = process.env.TORC_SHARDED ? 200 : 1;
+  for (let index = 0; index < sessions; index++) await insist(() => client.set(`early:${index}`, "x", { PX: 100 }));
+  await until(() => ended.some((key) => key.startsWith("early:")), "the first session ends");
   await server.restart();
-  let number = 2;
+  let number = 1;
   await until(async () => {
     await client.set(`visit:${number++}`, "x", { PX: 50 }).catch(() => {});
-    return ended.length > 1;
+    return ended.some((key) => key.startsWith("visit:"));
   }, "a session after the crash ends");
   client.destroy();
   listener.destroy();
