@@ -44,6 +44,14 @@ function(torc_stage_of name result)
   endforeach()
 endfunction()
 
+# scripts/stage_inputs.py reads this list: a line for each test, with its name, stages, programs and definition.
+# ctest's own list lacks the command of a test whose program isn't built yet.
+function(torc_write_test_list)
+  get_property(lines GLOBAL PROPERTY TORC_TEST_LIST)
+  file(WRITE ${CMAKE_BINARY_DIR}/tests.tsv "${lines}")
+endfunction()
+cmake_language(DEFER CALL torc_write_test_list)
+
 # torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ...)
 #   ALSO         the builds that have the test, besides release: asan, tsan, arm64. Only `scripts/test --full` makes them
 #   FULL         only `scripts/test --full` runs it, in the release build too
@@ -66,12 +74,14 @@ function(torc_test)
     add_custom_target(${stage}-programs)
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+  set(programs "")
   foreach(word ${ARG_COMMAND} ${ARG_ENVIRONMENT})
     if(word MATCHES "TARGET_FILE:([^>]+)>")
       set(word ${CMAKE_MATCH_1})
     endif()
     if(TARGET ${word})
       add_dependencies(${stage}-programs ${word})
+      list(APPEND programs ${word})
     endif()
   endforeach()
   if(NOT ARG_TIMEOUT)
@@ -91,4 +101,21 @@ function(torc_test)
   if(ARG_SERIAL)
     set_tests_properties(${name} PROPERTIES RUN_SERIAL ON)
   endif()
+  set_property(GLOBAL APPEND_STRING PROPERTY TORC_TEST_LIST
+    "${name}\t${stage}\t${programs}\t${ARG_COMMAND};${ARG_ENVIRONMENT};${ARG_TIMEOUT};${ARG_SERIAL}\n")
+endfunction()
+
+# torc_sharded_test(8 NAME unit.sim_all ...) divides a GoogleTest program's tests among unit.sim_all.1 to .8, so that an
+# interrupted stage repeats only a part of them. The other arguments are those of torc_test.
+function(torc_sharded_test shards)
+  if(shards EQUAL 1)
+    torc_test(${ARGN})
+    return()
+  endif()
+  cmake_parse_arguments(ARG "" "NAME" "" ${ARGN})
+  foreach(shard RANGE 1 ${shards})
+    math(EXPR index "${shard} - 1")
+    torc_test(NAME ${ARG_NAME}.${shard} ${ARG_UNPARSED_ARGUMENTS}
+      ENVIRONMENT GTEST_TOTAL_SHARDS=${shards} GTEST_SHARD_INDEX=${index})
+  endforeach()
 endfunction()

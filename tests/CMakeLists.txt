@@ -1,6 +1,7 @@
 # One test binary per folder of src, all sources globbed: tests/engine/log/log_test.cc tests src/engine/log/log.h.
 find_package(GTest REQUIRED)
 include(GoogleTest)
+include(${CMAKE_SOURCE_DIR}/cmake/seed_ranges.cmake)
 
 # ThreadSanitizer is for the folders whose code several threads share.
 set(tsan_folders base engine keyspace control node server)
@@ -117,8 +118,13 @@ foreach(folder base tls resp client types rdb import export tools verify script 
   endif()
   list(JOIN slow_${folder} ":" slow)
   set(short_models ENVIRONMENT TORC_SHORT_MODELS=1)  # model_runs.h
+  set(shards 1)
+  if(folder STREQUAL "sim")
+    set(shards 8)
+  endif()
   if(TORC_TEST_BUILD STREQUAL "release")
-    torc_test(FULL NAME unit.${folder}_all LABELS unit TIMEOUT 3600 COMMAND ${folder}_test --gtest_filter=-ScaleOut.*)
+    torc_sharded_test(${shards} FULL NAME unit.${folder}_all LABELS unit TIMEOUT 3600
+      COMMAND ${folder}_test --gtest_filter=-ScaleOut.*)
   elseif(slow)
     set(builds asan tsan arm64)
     set(timeout 1500)
@@ -126,7 +132,7 @@ foreach(folder base tls resp client types rdb import export tools verify script 
       set(builds asan)
       set(timeout 7200)  # under ASan it is by far the longest suite
     endif()
-    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT ${timeout} ALSO ${builds} ${short_models}
+    torc_sharded_test(${shards} FULL NAME unit.${folder}_slow LABELS unit TIMEOUT ${timeout} ALSO ${builds} ${short_models}
       COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
   set(timeout 1200)
@@ -138,24 +144,24 @@ foreach(folder base tls resp client types rdb import export tools verify script 
 endforeach()
 torc_test(FULL NAME unit.scale_out LABELS sim TIMEOUT 1800 COMMAND sim_test --gtest_filter=ScaleOut.*)
 if(TARGET vopr)
-  # Whole clusters under seeds that the commit chooses, as many as there's time for.
-  torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --commit-seeds 1000 --for 30 --jobs 1)
-  torc_test(NAME vopr.linearizable LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --linearizable --commit-seeds 1000 --for 20)
-  torc_test(NAME vopr.leases LABELS sim TIMEOUT 900 COMMAND vopr --leases --commit-seeds 1000 --for 10)
+  # Whole clusters under seeds that the sources choose, as many as there's time for.
+  torc_seeds(0 1000 seeds)
+  torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr ${seeds} --for 30 --jobs 1)
+  torc_test(NAME vopr.linearizable LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --linearizable ${seeds} --for 20)
+  torc_test(NAME vopr.leases LABELS sim TIMEOUT 900 COMMAND vopr --leases ${seeds} --for 10)
   # A node is drained while a partition holds up its quorum reads.
   torc_test(NAME vopr.read_across_drain LABELS sim COMMAND vopr --leases --seed 1642593447)
-  cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-  torc_test(SERIAL FULL NAME vopr.seeds_long LABELS sim TIMEOUT 7200 COMMAND vopr --commit-seeds 500 --jobs ${cores})
-  torc_test(SERIAL FULL NAME vopr.leases_long LABELS sim TIMEOUT 7200 COMMAND vopr --leases --commit-seeds 300 --jobs ${cores})
-  torc_test(SERIAL FULL NAME vopr.linearizable_long LABELS sim TIMEOUT 7200 COMMAND vopr --linearizable --commit-seeds 2000 --jobs ${cores})
-  torc_test(SERIAL FULL NAME vopr.linearizable_transactions LABELS sim TIMEOUT 3600
-    COMMAND vopr --linearizable --transactions --commit-seeds 200 --jobs ${cores})
+  torc_seed_ranges(vopr.seeds_long 500 vopr)
+  torc_seed_ranges(vopr.leases_long 300 vopr --leases)
+  torc_seed_ranges(vopr.linearizable_long 2000 vopr --linearizable)
+  torc_seed_ranges(vopr.linearizable_transactions 200 vopr --linearizable --transactions)
   torc_test(FULL NAME vopr.mutants LABELS sim TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/mutants)
 endif()
 # Files that came after the first release. It takes all processors.
 torc_test(SERIAL NAME style.lint LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint --recent)
 torc_test(SERIAL FULL NAME style.lint_all LABELS unit TIMEOUT 3600 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint)
 torc_test(NAME unit.scripts LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/new_files_test.py)
+torc_test(NAME unit.scripts_stages LABELS unit TIMEOUT 600 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/stages_test.py)
 # Links and anchors in the Markdown files, and the pages that other files name.
 torc_test(NAME docs.links LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/docs/links_test.py)
 # What the benchmarks make of what they measure.
