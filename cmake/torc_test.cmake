@@ -105,8 +105,8 @@ function(torc_test)
     "${name}\t${stage}\t${programs}\t${ARG_COMMAND};${ARG_ENVIRONMENT};${ARG_TIMEOUT};${ARG_SERIAL}\n")
 endfunction()
 
-# torc_sharded_test(8 NAME unit.sim_all ...) divides a GoogleTest program's tests among unit.sim_all.1 to .8, so that an
-# interrupted stage repeats only a part of them. The other arguments are those of torc_test.
+# torc_sharded_test(8 NAME unit.sim_rest ...) divides a GoogleTest program's tests among unit.sim_rest.1 to .8, so that
+# an interrupted stage repeats only a part of them. The other arguments are those of torc_test.
 function(torc_sharded_test shards)
   if(shards EQUAL 1)
     torc_test(${ARGN})

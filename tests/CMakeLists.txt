@@ -10,16 +10,16 @@ set(tsan_folders base engine keyspace control node server)
 add_compile_options(-O0)
 
 # Only the stage `models` runs these long plays. Shorter tests and vopr take the sanitizers through the same code.
-set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
+set(left_out_cluster FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
     RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
-    TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5
+    TokenAllocator.TheLightest*)
+set(left_out_repl ReapingModel.*Random*)
+set(left_out_sim Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5
     VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.* Linearizable/KeyMoves.*)
 if(TORC_TEST_BUILD STREQUAL "tsan")
-  list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
+  list(APPEND left_out_engine HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
        StoreTest.*AgainstAModel*)
 endif()
-list(APPEND left_out ScaleOut.*)  # it is a test of its own
-list(JOIN left_out ":" left_out)
 
 # Under a sanitizer each of these takes four seconds or more, so only `scripts/test --full` runs them. Under
 # emulation it leaves out those of the simulator.
@@ -60,6 +60,23 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     KeyLevelsRouting.Blocked* KeyLevelsRouting.Only* ClusterWalks.AShardedRingRefuses* Stories.TombstonesGoWhere*
     ExactlyOnce.ASpare* Seeds/Deletions.*/1 Seeds/Deletions.*/2 */CrossShard.LsnsOf* */CrossShard.*SetBack*
     InterruptedDrain.* LargeCollections.CopiesHave* Threads/FreezeRaces.*/1 Matrix/*_Other_*_3 Matrix/*_All_*_3 Matrix/*_1)
+
+# Sets `result` to patterns for the suites whose models the default run shortens: those of the files that use model_runs.h.
+function(shortened_suites result)
+  set(patterns "")
+  foreach(source ${ARGN})
+    file(STRINGS ${source} includes REGEX "^#include .*model_runs\\.h")
+    if(includes)
+      file(READ ${source} text)
+      string(REGEX MATCHALL "\nTEST(_F|_P)?\\([A-Za-z0-9_]+" suites "${text}")
+      list(TRANSFORM suites REPLACE "^\nTEST_P\\((.+)" "*/\\1.*")
+      list(TRANSFORM suites REPLACE "^\nTEST(_F)?\\((.+)" "\\2.*")
+      list(APPEND patterns ${suites})
+    endif()
+  endforeach()
+  list(REMOVE_DUPLICATES patterns)
+  set(${result} ${patterns} PARENT_SCOPE)
+endfunction()
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")
@@ -117,14 +134,19 @@ foreach(folder base tls resp client types rdb import export tools verify script 
     target_link_options(server_test PRIVATE -Wl,--push-state,--no-as-needed -lstdc++ -Wl,--pop-state)
   endif()
   list(JOIN slow_${folder} ":" slow)
+  string(JOIN ":" left_out ${left_out_${folder}} ScaleOut.*)  # that suite is a test of its own
   set(short_models ENVIRONMENT TORC_SHORT_MODELS=1)  # model_runs.h
   set(shards 1)
   if(folder STREQUAL "sim")
     set(shards 8)
   endif()
   if(TORC_TEST_BUILD STREQUAL "release")
-    torc_sharded_test(${shards} FULL NAME unit.${folder}_all LABELS unit TIMEOUT 3600
-      COMMAND ${folder}_test --gtest_filter=-ScaleOut.*)
+    shortened_suites(shortened ${sources})
+    string(JOIN ":" rest ${left_out_${folder}} ${slow_${folder}} ${shortened})
+    if(rest)
+      torc_sharded_test(${shards} FULL NAME unit.${folder}_rest LABELS unit TIMEOUT 3600
+        COMMAND ${folder}_test --gtest_filter=${rest})
+    endif()
   elseif(slow)
     set(builds asan tsan arm64)
     set(timeout 1500)
