@@ -214,16 +214,19 @@ def figure(node, name):
 
 
 class Workplace:
-    """A directory for one scenario, kept when it failed."""
+    """A directory for one scenario, kept when it failed.
+
+    unittest's clean-ups see no exception, so a test case sets `keep` to report its failure."""
 
     def __init__(self, name):
         self.root = tempfile.mkdtemp(prefix=f"torc-{name}-")
+        self.keep = False
 
     def __enter__(self):
         return self.root
 
     def __exit__(self, kind, *_):
-        if kind is None:
+        if kind is None and not self.keep:
             shutil.rmtree(self.root, ignore_errors=True)
         else:
             print(f"  logs and data kept in {self.root}", flush=True)

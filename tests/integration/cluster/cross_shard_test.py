@@ -92,13 +92,19 @@ class FiveNodes(EndingTestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.root = cls.enterClassContext(Workplace("cross-shard"))
+        cls.workplace = Workplace("cross-shard")
+        cls.workplace.keep = True  # in case the cluster doesn't form
+        cls.root = cls.enterClassContext(cls.workplace)
         cls.cluster = sharded_cluster(SERVER, cls.root, *PATIENT, "--io-threads", "2", linearizable=cls.linearizable)
         cls.addClassCleanup(cls.cluster.stop)
         colocate(cls.cluster.nodes, "AUTO", "OFF")  # a rule would spare the keys their transactions
         time.sleep(3)  # a new coordinator gives stream entries sequence numbers of its own
         if cls.linearizable:
             cls.cluster.wait_for_leaders()  # under TSan, 1,024 new groups need longer than a command may wait
+        cls.workplace.keep = False
+
+    def ended(self, failed):
+        self.workplace.keep |= failed
 
     def setUp(self):
         super().setUp()
