@@ -44,6 +44,20 @@ function(torc_stage_of name result)
   endforeach()
 endfunction()
 
+# Sets `result` to the targets that the words of a command name.
+function(torc_programs_in result)
+  set(programs "")
+  foreach(word ${ARGN})
+    if(word MATCHES "TARGET_FILE:([^>]+)>")
+      set(word ${CMAKE_MATCH_1})
+    endif()
+    if(TARGET ${word})
+      list(APPEND programs ${word})
+    endif()
+  endforeach()
+  set(${result} "${programs}" PARENT_SCOPE)
+endfunction()
+
 # scripts/stage_inputs.py reads this list: a line for each test, with its name, stages, programs and definition.
 # ctest's own list lacks the command of a test whose program isn't built yet.
 function(torc_write_test_list)
@@ -53,12 +67,13 @@ endfunction()
 cmake_language(DEFER CALL torc_write_test_list)
 
 # torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ...)
-#   ALSO         the builds that have the test, besides release: asan, tsan, arm64. Only `scripts/test --full` makes them
+#   ALSO         the builds that have the test, besides release: asan, tsan, arm64. Only `scripts/test --full` runs them
+#   ALWAYS_ASAN  the default run has the asan build's test too, and builds what that needs
 #   FULL         only `scripts/test --full` runs it, in the release build too
 #   TIMEOUT      seconds, tripled under emulation; tests with a longer one start first
 #   SERIAL       no other test runs beside it
 function(torc_test)
-  cmake_parse_arguments(ARG "SERIAL;FULL" "NAME;TIMEOUT" "LABELS;ALSO;COMMAND;ENVIRONMENT" ${ARGN})
+  cmake_parse_arguments(ARG "SERIAL;FULL;ALWAYS_ASAN" "NAME;TIMEOUT" "LABELS;ALSO;COMMAND;ENVIRONMENT" ${ARGN})
   set(name ${ARG_NAME})
   if(NOT TORC_TEST_BUILD STREQUAL "release")
     if(NOT TORC_TEST_BUILD IN_LIST ARG_ALSO)
@@ -66,22 +81,23 @@ function(torc_test)
     endif()
     set(name ${TORC_TEST_BUILD}.${ARG_NAME})
   endif()
-  set(stage default)
+  set(stages default)
   if(ARG_FULL OR NOT TORC_TEST_BUILD STREQUAL "release")
-    torc_stage_of(${name} stage)
+    torc_stage_of(${name} stages)
   endif()
-  if(NOT TARGET ${stage}-programs)
-    add_custom_target(${stage}-programs)
+  if(ARG_ALWAYS_ASAN AND TORC_TEST_BUILD STREQUAL "asan")
+    list(APPEND stages default)
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
-  set(programs "")
-  foreach(word ${ARG_COMMAND} ${ARG_ENVIRONMENT})
-    if(word MATCHES "TARGET_FILE:([^>]+)>")
-      set(word ${CMAKE_MATCH_1})
+  torc_programs_in(programs ${ARG_COMMAND} ${ARG_ENVIRONMENT})
+  set(labels ${ARG_LABELS} ${TORC_TEST_BUILD})
+  foreach(stage ${stages})
+    list(APPEND labels stage-${stage})
+    if(NOT TARGET ${stage}-programs)
+      add_custom_target(${stage}-programs)
     endif()
-    if(TARGET ${word})
-      add_dependencies(${stage}-programs ${word})
-      list(APPEND programs ${word})
+    if(programs)
+      add_dependencies(${stage}-programs ${programs})
     endif()
   endforeach()
   if(NOT ARG_TIMEOUT)
@@ -96,13 +112,13 @@ function(torc_test)
        "TORC_VALKEY9_BIN=${CMAKE_SOURCE_DIR}/build/oracles/valkey-server/bin"
        "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/tsan.supp"
        "ASAN_OPTIONS=detect_leaks=1:strict_string_checks=1" "UBSAN_OPTIONS=print_stacktrace=1")
-  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS};${TORC_TEST_BUILD};stage-${stage}" TIMEOUT ${ARG_TIMEOUT}
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${ARG_TIMEOUT}
                        COST ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
   if(ARG_SERIAL)
     set_tests_properties(${name} PROPERTIES RUN_SERIAL ON)
   endif()
   set_property(GLOBAL APPEND_STRING PROPERTY TORC_TEST_LIST
-    "${name}\t${stage}\t${programs}\t${ARG_COMMAND};${ARG_ENVIRONMENT};${ARG_TIMEOUT};${ARG_SERIAL}\n")
+    "${name}\t${stages}\t${programs}\t${ARG_COMMAND};${ARG_ENVIRONMENT};${ARG_TIMEOUT};${ARG_SERIAL}\n")
 endfunction()
 
 # torc_sharded_test(8 NAME unit.sim_rest ...) divides a GoogleTest program's tests among unit.sim_rest.1 to .8, so that

@@ -6,6 +6,9 @@ include(${CMAKE_SOURCE_DIR}/cmake/seed_ranges.cmake)
 # ThreadSanitizer is for the folders whose code several threads share.
 set(tsan_folders base engine keyspace control node server)
 
+# These parse the bytes of clients, so the default run has their tests under ASan too. They must need few libraries.
+set(always_asan_folders resp types rdb)
+
 # Tests are compiled more often than they run, so they are not optimized; what they test is.
 add_compile_options(-O0)
 
@@ -119,8 +122,6 @@ foreach(folder base tls resp client types rdb import export tools verify script 
     set(subject torc_sim_cluster)
   elseif(folder STREQUAL "transaction")
     set(subject transaction_mutants)
-  elseif(folder STREQUAL "rdb")
-    set(subject torc_export)  # it converts the values that the writer's tests use
   elseif(folder STREQUAL "node")
     set(subject torc_node torc_import)  # it reads the streams that a node writes
   elseif(folder MATCHES "^(bus|export|keyspace|control)$")
@@ -161,7 +162,11 @@ foreach(folder base tls resp client types rdb import export tools verify script 
   if(folder STREQUAL "sim")
     set(timeout 1800)  # the longest suite starts first
   endif()
-  torc_test(NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 ${short_models}
+  set(always_asan "")
+  if(folder IN_LIST always_asan_folders)
+    set(always_asan ALWAYS_ASAN)
+  endif()
+  torc_test(${always_asan} NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 ${short_models}
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 torc_test(FULL NAME unit.scale_out LABELS sim TIMEOUT 1800 COMMAND sim_test --gtest_filter=ScaleOut.*)

@@ -150,7 +150,11 @@ class Stages(unittest.TestCase):
 
     def test_the_default_run_keeps_nothing(self) -> None:
         for _ in range(2):
-            self.assertEqual((self.project.run(), self.project.status), (["short"], 0))
+            self.assertEqual((self.project.run(), self.project.status), (["parser asan", "parser release", "short"], 0))
+
+    def test_two_stages_share_the_result_of_a_test_that_both_have(self) -> None:
+        self.assertEqual(self.full("asan"), ["parser asan"])
+        self.assertEqual(self.full("default"), ["parser release", "short"])
 
 
 if __name__ == "__main__":
