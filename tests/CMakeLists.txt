@@ -12,7 +12,8 @@ set(always_asan_folders resp types rdb)
 # Tests are compiled more often than they run, so they are not optimized; what they test is.
 add_compile_options(-O0)
 
-# Only the stage `models` runs these long plays. Shorter tests and vopr take the sanitizers through the same code.
+# Only the stage `models` runs all of these long plays; unit.slow_share samples them and the slow tests below.
+# Shorter tests and vopr take the sanitizers through the same code.
 set(left_out_cluster FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
     RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
     TokenAllocator.TheLightest*)
@@ -24,7 +25,7 @@ if(TORC_TEST_BUILD STREQUAL "tsan")
        StoreTest.*AgainstAModel*)
 endif()
 
-# Under a sanitizer each of these takes four seconds or more, so only `scripts/test --full` runs them. Under
+# Under a sanitizer each of these takes four seconds or more, so only `scripts/test --full` runs them all. Under
 # emulation it leaves out those of the simulator.
 set(slow_script JsonLibraryTest.DecodesWhatItEncodes)
 set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes
@@ -142,8 +143,12 @@ foreach(folder base tls resp client types rdb import export tools verify script 
     set(shards 8)
   endif()
   if(TORC_TEST_BUILD STREQUAL "release")
+    string(JOIN ":" excluded ${left_out_${folder}} ${slow_${folder}})
+    if(excluded)
+      list(APPEND excluded_tests $<TARGET_FILE:${folder}_test> ${excluded})
+    endif()
     shortened_suites(shortened ${sources})
-    string(JOIN ":" rest ${left_out_${folder}} ${slow_${folder}} ${shortened})
+    string(JOIN ":" rest ${excluded} ${shortened})
     if(rest)
       torc_sharded_test(${shards} FULL NAME unit.${folder}_rest LABELS unit TIMEOUT 3600
         COMMAND ${folder}_test --gtest_filter=${rest})
@@ -169,6 +174,8 @@ foreach(folder base tls resp client types rdb import export tools verify script 
   torc_test(${always_asan} NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 ${short_models}
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
+torc_test(NAME unit.slow_share LABELS unit TIMEOUT 300 ${short_models}
+  COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/scripts/unit_share.py ${excluded_tests})
 torc_test(FULL NAME unit.scale_out LABELS sim TIMEOUT 1800 COMMAND sim_test --gtest_filter=ScaleOut.*)
 if(TARGET vopr)
   # Whole clusters under seeds that the sources choose, as many as there's time for.
@@ -189,6 +196,7 @@ torc_test(SERIAL NAME style.lint LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE
 torc_test(SERIAL FULL NAME style.lint_all LABELS unit TIMEOUT 3600 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint)
 torc_test(NAME unit.scripts LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/new_files_test.py)
 torc_test(NAME unit.scripts_stages LABELS unit TIMEOUT 600 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/stages_test.py)
+torc_test(NAME unit.scripts_share LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/unit_share_test.py)
 # Links and anchors in the Markdown files, and the pages that other files name.
 torc_test(NAME docs.links LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/docs/links_test.py)
 # What the benchmarks make of what they measure.
