@@ -32,10 +32,10 @@ WriteGroup* Batches::for_write(const ShardPlan& plan, const WriteOp::Terms& term
 }
 
 ReadGroup* Batches::for_read(const KeyRef& key, Args args, Consistency level) {
-    const ShardPlan& plan = peers_.plans.plan(key.shard(), peers_.cluster.placement.copies(key.bytes));
-    if (!ReadGroup::suits(plan, args)) return nullptr;
+    const auto& plan = peers_.plans.shared_plan(key.shard(), peers_.cluster.placement.copies(key.bytes));
+    if (!ReadGroup::suits(*plan, args)) return nullptr;
     const auto fitting =
-        std::ranges::find_if(reads_, [&](const ReadGroup* group) { return group->takes(plan, level); });
+        std::ranges::find_if(reads_, [&](const ReadGroup* group) { return group->takes(*plan, level); });
     ReadGroup* group = fitting == reads_.end() ? nullptr : *fitting;
     if (group == nullptr) {
         auto made = std::make_unique<ReadGroup>(peers_, plan, level);

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "node/leaderless/quorum/next_quorums.h"
 #include "node/local/clients/client_core.h"
 #include "node/peers/peer_layer.h"
 
@@ -52,8 +51,7 @@ void DigestOp::count_by_present_ring() {
         if (asked.waiting || quorum_.counted(asked.place)) sent.push_back({asked.node, asked.waiting});
     asked_.clear();
     plan_ = peers_.plans.shared_plan(read_.shard, peers_.cluster.placement.most(read_.keys));
-    epoch_ = peers_.plans.ring().epoch();
-    quorum_ = Quorum(*plan_, read_.level, false);
+    quorum_ = ReadQuorum(*plan_, {read_.level, read_.sloppy, peers_.plans.ring().epoch()});
     if (plan_->self >= 0) quorum_.count(static_cast<size_t>(plan_->self));
     go_on(sent);
 }
@@ -96,8 +94,7 @@ void DigestOp::go_on(std::span<const Sent> sent) {
 
 bool DigestOp::ask_one() {
     int best = -1, best_rank = -1;
-    const bool needs_next_owner =
-        quorum_.met() && !overlaps_next_quorums(*plan_, read_.level, read_.sloppy, quorum_);
+    const bool needs_next_owner = quorum_.met() && !quorum_.overlaps_next_quorums();
     for (size_t i = 0; i < (needs_next_owner ? plan_->replicas.size() : plan_->owners); ++i) {
         const Replica& replica = plan_->replicas[i];
         if (replica.self || !replica.usable || is_asked(replica.id)) continue;
@@ -160,13 +157,13 @@ bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
 
 bool DigestOp::is_met() const {
     return quorum_.met() && !peers_.grantor.must_wait_for_any(*plan_, quorum_, read_.begun_ns / 1'000'000) &&
-           overlaps_next_quorums(*plan_, read_.level, read_.sloppy, quorum_);
+           quorum_.suffices();
 }
 
 /// After a ring change, the read needs a quorum of the newest ring too (invariant 15).
 void DigestOp::answer_if_met() {
     if (answered_ || !is_met() || peers_.plans.awaits_newer_ring()) return;
-    if (epoch_ != peers_.plans.ring().epoch()) {
+    if (quorum_.is_outdated(peers_.plans.ring().epoch())) {
         if (read_.may_see_other_shards) return run_again();  // they may have other replicas now
         count_by_present_ring();
         if (!is_met()) return;

@@ -12,7 +12,7 @@
 
 #include "bus/bus_op.h"
 #include "bus/packed_commands.h"
-#include "keyspace/cluster_state/shard_plan.h"
+#include "node/leaderless/quorum/read_quorum.h"
 #include "node/local/clients/reply_queue.h"
 
 namespace torc {
@@ -104,8 +104,7 @@ class DigestOp final : public BusOp {
     const ReplyTicket ticket_;
     ReadUnderWay under_way_;
     std::shared_ptr<const ShardPlan> plan_;
-    uint64_t epoch_ = 0;  // of the plan's ring
-    Quorum quorum_;
+    ReadQuorum quorum_;
     boost::container::small_vector<Asked, 2> asked_;
     int64_t asked_ms_ = 0;
     bool answered_ = false;

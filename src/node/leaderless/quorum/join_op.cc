@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/leaderless/quorum/next_quorums.h"
 #include "node/leaderless/quorum/write_op.h"
 #include "node/leaderless/transfer/reconciler.h"
 #include "node/local/clients/client_core.h"
@@ -64,13 +63,11 @@ JoinOp::JoinOp(PeerLayer& peers, Reconciler& reconciler, ClientCore& client, Sha
       sloppy_(peers.levels.sloppy(client)),
       born_ns_(peers.clock.now_ns()),
       answered_ms_(peers.clock.now_ms()),
-      pauses_(peers.fencing.pauses()),
-      epoch_(peers.plans.ring().epoch()) {}
+      pauses_(peers.fencing.pauses()) {}
 
 bool JoinOp::start() {
     plan_ = peers_.plans.shared_plan(shard_, peers_.cluster.placement.most(keys_));
-    quorum_ = Quorum(*plan_, terms_.level, false);
-    if (plan_->self_owns()) quorum_.count(static_cast<size_t>(plan_->self));
+    quorum_ = ReadQuorum(*plan_, {terms_.level, sloppy_, peers_.plans.ring().epoch(), terms_.needs_former_replicas});
     if (terms_.own_damaged) own_is_damaged();
     for (size_t i = 0; i < plan_->owners; ++i) {
         const Replica& replica = plan_->replicas[i];
@@ -86,23 +83,11 @@ void JoinOp::find_needed_former_replicas() {
             return former.copies == peers_.cluster.placement.copies(key) && former.shards[shard_of(key_slot(key))];
         };
         if (former.node == peers_.cluster.self || std::ranges::none_of(keys_, may_hold)) continue;
-        if (std::ranges::count(needed_former_, former.node) == 0) needed_former_.push_back(former.node);
         // At other levels, the majority of one datacenter counts.
         const size_t replicas =
             terms_.level == Consistency::quorum ? peers_.plans.plan(shard_, former.copies).owners : former.copies;
-        former_minority_ = std::min(former_minority_, replicas / 2);
+        quorum_.add_former(former.node, replicas);
     }
-}
-
-/// A write from before the switch reached a majority of the replicas of that time. Each of those is still a replica,
-/// is awaited, or has handed the write to all present replicas. So a minority may be silent.
-bool JoinOp::overlaps_former_quorums(const Quorum& answered) const {
-    if (needed_former_.empty() || !terms_.needs_former_replicas) return true;
-    if (terms_.level == Consistency::all || terms_.own_damaged) return false;
-    size_t silent = needed_former_.size();
-    for (size_t i = 0; i < plan_->owners; ++i)
-        if (!answered.counted(i) && std::ranges::count(needed_former_, plan_->replicas[i].id) == 0) ++silent;
-    return silent <= former_minority_;
 }
 
 /// Keys with a reduced replication factor change their replicas when a switch of coordinators reorders the
@@ -113,8 +98,7 @@ bool JoinOp::ask_former_replicas() {
     const bool is_catching_up = !std::ranges::all_of(plan_->replicas, &Replica::settled);
     const ReadMessage message{number, true, {keys_.begin(), keys_.end()}};
     for (const Replica& other : peers_.plans.plan(shard_).replicas) {
-        const bool may_hold = std::ranges::count(needed_former_, other.id) != 0 ||
-                              (is_catching_up && answer_of(other.id) == nullptr);
+        const bool may_hold = quorum_.awaits_former(other.id) || (is_catching_up && answer_of(other.id) == nullptr);
         if (may_hold && other.owner && other.alive && !other.self && peers_.links.send(other.id, message))
             former_.push_back({other.id, 0, true, false, {}});
     }
@@ -129,11 +113,11 @@ bool JoinOp::on_former_reply(NodeId from, std::string_view changes) {
 
 bool JoinOp::ask_replicas() {
     phase_ = Phase::reading;
-    if (!needed_former_.empty() && terms_.needs_former_replicas) {
+    if (quorum_.lacks_former()) {
         terms_.must = true;
-        Quorum reachable = quorum_;
+        ReadQuorum reachable = quorum_;
         for (const Answer& answer : answers_) reachable.count(answer.place);
-        if (!overlaps_former_quorums(reachable)) return finish(false);
+        if (!reachable.overlaps_former_quorums()) return finish(false);
     }
     if (answers_.empty() && !add_next_owners()) {
         if (former_.empty() || terms_.own_damaged) return finish(met());
@@ -155,14 +139,10 @@ bool JoinOp::healthy_replicas_suffice() const {
     return healthy.met() && healthy.answers() > 1;
 }
 
-bool JoinOp::lacks_next_owner() const {
-    return terms_.must && !terms_.own_damaged && !overlaps_next_quorums(*plan_, terms_.level, sloppy_, quorum_);
-}
-
 /// A new replica may have much to be repaired, so it is asked only in place of a replica that stays and is late.
 /// Returns true if it has added a replica to ask.
 bool JoinOp::add_next_owners() {
-    if (!quorum_.met() || !lacks_next_owner()) return false;
+    if (!terms_.must || !quorum_.met() || quorum_.overlaps_next_quorums()) return false;
     const bool is_late = (peers_.clock.now_ns() - born_ns_) / 1'000'000 >= WriteOp::kSilenceMs ||
                          std::ranges::none_of(answers_, [this](const Answer& answer) {
                              return answer.waiting && plan_->replicas[answer.place].alive;
@@ -216,20 +196,8 @@ JoinOp::Answer* JoinOp::answer_of(NodeId node) {
 /// What this node answered itself was no answer.
 void JoinOp::own_is_damaged() {
     terms_.own_damaged = terms_.must = true;
-    // Any one of the others may have missed what this node alone acknowledged with another.
-    if (terms_.level == Consistency::one) terms_.level = Consistency::quorum;
-    const Quorum before = quorum_;
-    quorum_ = Quorum(*plan_, terms_.level, false);
-    for (const Answer& answer : answers_)
-        if (before.counted(answer.place)) quorum_.count(answer.place);
-}
-
-bool JoinOp::met() const {
-    if (!overlaps_former_quorums(quorum_) || lacks_next_owner()) return false;
-    if (quorum_.met() || !terms_.own_damaged) return quorum_.met();
-    for (size_t i = 0; i < plan_->owners; ++i)
-        if (!plan_->replicas[i].self && !quorum_.counted(i)) return false;
-    return quorum_.answers() > 0;
+    quorum_.discount_own_copy();
+    terms_.level = quorum_.level();
 }
 
 /// A read of one is met by our own copy: then all who answer in time are waited for.
@@ -245,7 +213,7 @@ bool JoinOp::enough() const {
 bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
     if (phase_ == Phase::collecting) {
         if (reply.status != BusStatus::done) return on_former_reply(from, {});
-        std::erase(needed_former_, from);
+        quorum_.count_former(from);
         return on_former_reply(from, reply.changes);
     }
     Answer* answer = answer_of(from);
@@ -455,12 +423,11 @@ void JoinOp::repair_unread_replicas() {
 /// True if so many replicas are up to date that no later quorum read can miss the cells.
 bool JoinOp::quorum_is_up_to_date() const {
     const Consistency level = terms_.level == Consistency::all ? Consistency::quorum : terms_.level;
-    Quorum holders(*plan_, level, false);
+    ReadQuorum holders(*plan_, {level, sloppy_});
     if (plan_->self >= 0) holders.count(static_cast<size_t>(plan_->self));
     for (const Answer& answer : answers_)
         if (answer.is_up_to_date) holders.count(answer.place);
-    return holders.met() && overlaps_next_quorums(*plan_, level, sloppy_, holders) &&
-           !peers_.grantor.must_wait_for_any(*plan_, holders, answered_ms_);
+    return holders.suffices() && !peers_.grantor.must_wait_for_any(*plan_, holders, answered_ms_);
 }
 
 /// If too many replicas refuse the cells, the read is answered all the same. A cluster with full disks
@@ -581,8 +548,7 @@ bool JoinOp::would_show_unconfirmed_cells() const {
 
 bool JoinOp::finish(bool met) {
     if (phase_ == Phase::over) return true;
-    // The replicas that have the cells may be no quorum of a newer ring (invariant 15).
-    const bool is_of_older_ring = met && terms_.must && epoch_ != peers_.plans.ring().epoch();
+    const bool is_of_older_ring = met && terms_.must && quorum_.is_outdated(peers_.plans.ring().epoch());
     met = met && !is_of_older_ring && !would_show_unconfirmed_cells();
     phase_ = Phase::over;
     if (terms_.must && met) peers_.times.count(false, terms_.level, peers_.clock.now_ns() - born_ns_);

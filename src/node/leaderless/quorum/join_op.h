@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "bus/bus_op.h"
-#include "keyspace/cluster_state/shard_plan.h"
+#include "node/leaderless/quorum/read_quorum.h"
 #include "node/local/clients/reply_queue.h"
 
 namespace torc {
@@ -71,14 +71,12 @@ class JoinOp final : public BusOp {
         bool must_reconcile_again = false;       // at the next tick
     };
     void find_needed_former_replicas();
-    bool overlaps_former_quorums(const Quorum& answered) const;
-    bool lacks_next_owner() const;
     bool add_next_owners();
     bool ask_former_replicas();
     bool on_former_reply(NodeId from, std::string_view changes);
     bool ask_replicas();
     Answer* answer_of(NodeId node);
-    bool met() const;
+    bool met() const { return terms_.must ? quorum_.suffices() : quorum_.finds_earlier_writes(); }
     /// Another replica has shown a heavy collection that isn't here yet: not even a write goes on then.
     bool is_behind() const { return lacks_heavy_ && (fetching_ != 0 || fetch_failed_); }
     bool enough() const;
@@ -123,13 +121,10 @@ class JoinOp final : public BusOp {
     const int64_t born_ns_;
     int64_t answered_ms_;  // monotonic: the latest cells are of that time
     const uint64_t pauses_;  // Fencing::pauses() when it began
-    const uint64_t epoch_;   // of the ring when it began
     std::shared_ptr<const ShardPlan> plan_;
-    Quorum quorum_;
+    ReadQuorum quorum_;
     Phase phase_ = Phase::collecting;
     std::vector<Answer> former_;  // of owners that may still have to hand the keys off; no quorum counts them
-    std::vector<NodeId> needed_former_;  // that haven't answered yet
-    size_t former_minority_ = SIZE_MAX;  // so many nodes can't have been a write's quorum
     std::vector<Answer> answers_;
     bool has_fetched_ = false;  // what stands behind heads
     NodeId newer_replica_ = 0;

@@ -10,23 +10,19 @@
 
 namespace torc {
 
-ReadGroup::ReadGroup(PeerLayer& peers, const ShardPlan& plan, Consistency level)
+ReadGroup::ReadGroup(PeerLayer& peers, std::shared_ptr<const ShardPlan> plan, Consistency level)
     : peers_(peers),
-      level_(level),
-      owners_(plan.owners),
-      born_ns_(peers.clock.now_ns()),
-      epoch_(peers.plans.ring().epoch()) {
-    Quorum quorum(plan, level, false);
-    quorum.count(static_cast<size_t>(plan.self));
+      plan_(std::move(plan)),
+      quorum_(*plan_, {.level = level, .epoch = peers.plans.ring().epoch()}),
+      born_ns_(peers.clock.now_ns()) {
     const auto ask = [&](size_t place) {
-        quorum.count(place);
-        targets_.push_back(plan.replicas[place].id);
+        quorum_.count(place);
+        targets_.push_back(plan_->replicas[place].id);
     };
-    for (size_t i = 0; i < plan.owners; ++i)
-        if (holds_lease(plan.replicas[i])) ask(i);
-    for (size_t i = 0; i < plan.owners && !quorum.met(); ++i)
-        if (!quorum.counted(i)) ask(i);
-    enough_ = quorum.met() && targets_.size() <= kMostTargets;
+    for (size_t i = 0; i < plan_->owners; ++i)
+        if (holds_lease(plan_->replicas[i])) ask(i);
+    for (size_t i = 0; i < plan_->owners && !quorum_.met(); ++i)
+        if (!quorum_.counted(i)) ask(i);
 }
 
 bool ReadGroup::holds_lease(const Replica& replica) const {
@@ -34,7 +30,7 @@ bool ReadGroup::holds_lease(const Replica& replica) const {
 }
 
 bool ReadGroup::is_of_older_ring() const {
-    return epoch_ != peers_.plans.newest_epoch();
+    return quorum_.is_outdated(peers_.plans.newest_epoch());
 }
 
 bool ReadGroup::suits(const ShardPlan& plan, Args args) {
@@ -44,7 +40,8 @@ bool ReadGroup::suits(const ShardPlan& plan, Args args) {
 }
 
 bool ReadGroup::can_ask() const {
-    return enough_ && std::ranges::all_of(targets_, [this](NodeId node) {
+    return quorum_.suffices() && targets_.size() <= kMostTargets &&
+           std::ranges::all_of(targets_, [this](NodeId node) {
                return peers_.links.version_of(node) >= ReadMessage::kExpectedSince;
            });
 }
@@ -58,7 +55,8 @@ bool ReadGroup::takes(const ShardPlan& plan, Consistency level) const {
         else if (holds_lease(replica))
             return false;
     }
-    return reads_.size() < OpTable::kParts && level == level_ && plan.owners == owners_ && asked == targets_.size();
+    return reads_.size() < OpTable::kParts && level == quorum_.level() && plan.owners == plan_->owners &&
+           asked == targets_.size();
 }
 
 void ReadGroup::add(ClientCore& client, ShardId shard, Args args, std::string_view key, uint64_t digest,
@@ -103,7 +101,7 @@ void ReadGroup::go_alone(Read& read, What what) {
     for (const NodeId node : targets_) sent.push_back({node, (read.heard & bit_of(node)) == 0});
     DigestOp::Read own;
     own.shard = read.shard;
-    own.level = level_;
+    own.level = quorum_.level();
     own.resp3 = read.resp3;
     own.keys.push_back(messages_.substr(read.key, read.key_size));
     own.digest = read.digest;
@@ -125,7 +123,7 @@ bool ReadGroup::on_ack(NodeId from, const AckMessage& ack) {
     const uint8_t bit = bit_of(from);
     const size_t first = OpTable::part(ack.op), end = first + ack.more + 1;
     if (bit == 0 || ack.status != BusStatus::done || end > reads_.size()) return false;
-    DueReplies due(peers_.times, false, level_, peers_.clock.now_ns() - born_ns_);
+    DueReplies due(peers_.times, false, quorum_.level(), peers_.clock.now_ns() - born_ns_);
     const bool must_recount = is_of_older_ring();
     uint32_t answered = 0;
     for (size_t i = first; i < end; ++i) {

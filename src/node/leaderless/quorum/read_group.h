@@ -19,7 +19,7 @@
 #include "bus/op_table.h"
 #include "bus/packed_commands.h"
 #include "commands/args.h"
-#include "keyspace/cluster_state/shard_plan.h"
+#include "node/leaderless/quorum/read_quorum.h"
 #include "node/local/clients/reply_queue.h"
 
 namespace torc {
@@ -30,7 +30,7 @@ struct ClientCore;
 class ReadGroup final : public BusOp {
   public:
     /// By the plan of its first read.
-    ReadGroup(PeerLayer& peers, const ShardPlan& plan, Consistency level);
+    ReadGroup(PeerLayer& peers, std::shared_ptr<const ShardPlan> plan, Consistency level);
 
     /// May a read be one of a group? Where replicas are away, far or about to change it asks by itself, and
     /// so it does when it's long.
@@ -79,10 +79,9 @@ class ReadGroup final : public BusOp {
     void go_alone(Read& read, What what);
 
     PeerLayer& peers_;
-    const Consistency level_;
-    const size_t owners_;
+    const std::shared_ptr<const ShardPlan> plan_;
+    ReadQuorum quorum_;  // as it will be when all targets have answered
     bool sent_ = false;
-    bool enough_ = false;   // do the targets meet the level?
     uint32_t missing_ = 0;  // answers, of all targets to all reads
     boost::container::small_vector<NodeId, 2> targets_;
     boost::container::small_vector<Read, 4> reads_;
@@ -90,7 +89,6 @@ class ReadGroup final : public BusOp {
     std::string messages_;  // as they stand in a frame
     PackedCommands commands_;
     const int64_t born_ns_;
-    const uint64_t epoch_;  // of the ring that chose the targets
 };
 
 }  // namespace torc

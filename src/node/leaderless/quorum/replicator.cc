@@ -10,8 +10,8 @@
 #include "commands/command_table.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/leaderless/quorum/digest_op.h"
-#include "node/leaderless/quorum/next_quorums.h"
 #include "node/leaderless/quorum/read_group.h"
+#include "node/leaderless/quorum/read_quorum.h"
 #include "node/leaderless/quorum/write_group.h"
 #include "node/local/clients/cluster_client.h"
 #include "repl/cell/cell_delta.h"
@@ -254,9 +254,11 @@ void Replicator::check_read(ClientCore& client, const CommandSpec& spec, Args ar
         peers_.plans.plan(keys.front().shard(), peers_.cluster.placement.most(keys, &KeyRef::bytes));
     if (level == Consistency::one || !plan.self_owns()) return count_local_read(client, level);
     const auto needs_next_owner = [&](const KeyRef& key) {
-        return next_owner_must_confirm(plan, level, peers_.levels.sloppy(client),
-                                       peers_.local.cells().cell(key.bytes),
-                                       peers_.plans.topology().before_move);
+        const bool sloppy = peers_.levels.sloppy(client);
+        const std::string_view cell = peers_.local.cells().cell(key.bytes);
+        if (sloppy && (cell.empty() || CellView::of_valid(cell).newest() <= peers_.plans.topology().before_move))
+            return false;  // the move itself copies earlier writes
+        return !ReadQuorum(plan, {level, sloppy}).suffices();
     };
     if (plan.owners == 1 && (plan.replicas.size() == 1 || std::ranges::none_of(keys, needs_next_owner)))
         return count_local_read(client, level);

@@ -1,5 +1,3 @@
-#include "node/leaderless/quorum/next_quorums.h"
-
 #include <gmock/gmock.h>
 
 #include "keyspace/cells/internal_commands.h"
