@@ -45,13 +45,19 @@ bool ReadQuorum::overlaps_next_quorums() const {
     const auto stays = [](const Replica& replica) { return replica.owner && replica.next_owner; };
     if (terms_.level == Consistency::one || own_damaged_) return true;
     if (std::ranges::all_of(plan_->replicas, stays)) return true;
-    Quorum unanswered = after_move(*plan_, terms_.level), new_and_down = unanswered;
-    for (size_t place = 0; place < plan_->replicas.size(); ++place) {
-        const Replica& replica = plan_->replicas[place];
-        if (!counted(place)) unanswered.count(place);
-        if (!replica.owner && !replica.usable) new_and_down.count(place);
-    }
-    return !unanswered.met() || (terms_.sloppy && new_and_down.met());
+    // These levels must also find a write that has only one datacenter's majority.
+    const bool is_split = terms_.level == Consistency::all || terms_.level == Consistency::each_quorum;
+    const Quorum next = after_move(*plan_, is_split ? Consistency::each_quorum : terms_.level);
+    return std::ranges::all_of(plan_->replicas, [&](const Replica& member) {
+        Quorum unanswered = next, new_and_down = next;
+        for (size_t place = 0; place < plan_->replicas.size(); ++place) {
+            const Replica& replica = plan_->replicas[place];
+            const bool is_elsewhere = is_split && replica.datacenter != member.datacenter;
+            if (is_elsewhere || !counted(place)) unanswered.count(place);
+            if (is_elsewhere || (!replica.owner && !replica.usable)) new_and_down.count(place);
+        }
+        return !member.next_owner || !unanswered.met() || (terms_.sloppy && new_and_down.met());
+    });
 }
 
 }  // namespace torc

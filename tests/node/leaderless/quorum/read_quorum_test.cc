@@ -298,6 +298,12 @@ TEST(QuorumsOfSmallRings, AReadOverlapsEveryWriteOfAStrongerLevel) {
     expect_overlap_at_each_step({all, each_quorum});
 }
 
+TEST(QuorumsOfSmallRings, AReadInEveryDatacenterOverlapsEveryWriteOfAWeakerQuorum) {
+    for (const Consistency write : {quorum, local_quorum})
+        for (const Consistency read : {each_quorum, all}) expect_overlap_at_each_step({write, read});
+    expect_overlap_at_each_step({each_quorum, all});
+}
+
 TEST(QuorumsOfSmallRings, AWriteFromBeforeAMoveIsFoundOnceItIsCopied) {
     for (const Move& move : all_moves())
         for (const Consistency level : {quorum, local_quorum, each_quorum, all})

@@ -70,6 +70,27 @@ TEST_F(ReadsDuringAMove, SoDoesARepair) {
     EXPECT_EQ(client_->take(), "$-1\r\n");
 }
 
+/// The replication factor rises from one to three.
+class ReadsWhileTheFactorRises : public ReadsDuringAMove {
+  protected:
+    void SetUp() override {
+        start_cluster({kB, kC}, {}, 1);
+        client_ = &connect();
+        key_ = key_with_owners({self});
+        ring = begin_factor_change(ring, 3).value_or(ring);
+        publish();
+    }
+};
+
+TEST_F(ReadsWhileTheFactorRises, LevelAllAsksANewReplica) {
+    ASSERT_EQ((*client_)("CONFIG SET sloppy-quorum no read-consistency all"), "+OK\r\n");
+    ASSERT_EQ((*client_)("GET " + key_), "");
+    const RingTable table(ring);
+    const std::span<const NodeId> next = table.next_owners(shard_of_key(key_));
+    confirm(next[0] == self ? next[1] : next[0]);
+    EXPECT_EQ(client_->take(), "$-1\r\n");
+}
+
 /// B is drained during a read, and D takes its place. The parameter says whether the move also finishes.
 class ReadsFromBeforeAMove : public ReadsDuringAMove, public testing::WithParamInterface<bool> {
   protected:
