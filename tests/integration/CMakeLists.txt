@@ -124,6 +124,7 @@ torc_test(NAME process.clock_step LABELS process FULL TIMEOUT 300 COMMAND ${pyth
 set(freeze_test ${python} ${here}/failures/freeze_test.py ${server})
 torc_test(NAME process.freeze LABELS process TIMEOUT 200 COMMAND ${freeze_test})
 torc_test(FULL NAME process.freeze_sweep LABELS process TIMEOUT 1200 COMMAND ${freeze_test} --full)
+torc_test(NAME process.pipelined_reads LABELS process TIMEOUT 200 COMMAND ${python} ${here}/failures/pipelined_reads_test.py ${server})
 torc_test(NAME process.rolling_restart LABELS process TIMEOUT 400 COMMAND ${python} ${here}/failures/rolling_restart_test.py ${server})
 torc_test(FULL NAME process.busy_node LABELS process TIMEOUT 200 COMMAND ${python} ${here}/failures/busy_node_test.py ${server})
 

@@ -26,6 +26,13 @@ std::vector<std::string> CommandRules::transaction_keys(const ClientState& clien
     return keys;
 }
 
+TouchedKeys CommandRules::touched_keys(const RouteInput& in) const {
+    TouchedKeys keys;
+    for_each_key(in, [&](std::string_view key) { keys.add(key); });
+    if (may_touch_any_key(in)) keys.add_any();
+    return keys;
+}
+
 bool CommandRules::sorts_across_slots(const RouteInput& in) {
     if (!runs_queue(in.spec())) return patterns_leave_slot(in.spec(), in.args);
     const ClientState& client = *in.client.state;

@@ -12,6 +12,7 @@
 #include "node/local/core/command_databases.h"
 #include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/gates.h"
+#include "node/routing/retry_order.h"
 #include "node/routing/route_input.h"
 
 namespace torc {
@@ -57,6 +58,8 @@ class CommandRules {
         for (const KeyPosition& key : key_positions(in.spec(), in.args))
             visit(in.args[static_cast<size_t>(key.index)]);
     }
+
+    TouchedKeys touched_keys(const RouteInput& in) const;
 
     /// The slot of one of the command's keys. Those of internal commands are cell names.
     SlotId slot_of(const RouteInput& in, std::string_view key) const {

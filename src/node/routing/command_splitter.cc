@@ -89,6 +89,7 @@ Routed CommandSplitter::split(const RouteInput& in, PartSender* leaders, NameOf 
                               std::back_inserter(words));
         CommandPart& part = parts.emplace_back(name.is_linearizable);
         part.request.commands.add(words);
+        for (size_t i = 1; i < words.size(); i += words_per_key) part.request.keys.add(words[i]);
         part.request.write = writes;
         part.request.resendable = !writes;
         part.request.shard = shard_of(peers_.plans.ring().slot_of(words[1]));

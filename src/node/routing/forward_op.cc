@@ -12,7 +12,7 @@ namespace torc {
 namespace {
 
 constexpr int64_t kRetryMs = 20;
-constexpr int kMostAttempts = 50;
+constexpr int kMaxAttemptsAtLostNode = 50;
 /// A write is finished if its reply doesn't follow its receipt within this time. Once a silent coordinator is
 /// suspected it gets fenced, and then it is too late.
 constexpr int64_t kFinishAfterMs = 100;
@@ -183,6 +183,19 @@ void ForwardOp::try_later(int64_t at_ms) {
     if (client == nullptr) return;
     client->cluster.forwards_astray = true;
     if (request_.order != 0) client->cluster.retries.insert(request_.order);
+    if (RetryOrder* const order = forwarder_.retry_order_of(request_)) order->note_returned(request_.place);
+}
+
+RetryOrder::Verdict ForwardOp::judge_retry() const {
+    const RetryOrder* const order = forwarder_.retry_order_of(request_);
+    return order == nullptr ? RetryOrder::Verdict::send
+                            : order->judge(request_.place, peers_.plans.topology().version);
+}
+
+/// No other node can take over a request for a named one, and WAIT may have no deadline.
+bool ForwardOp::is_named_node_gone() const {
+    return request_.node != 0 && !request_.waits && request_.attempts > kMaxAttemptsAtLostNode &&
+           peers_.links.version_of(target_) == 0;
 }
 
 bool ForwardOp::retry() {
@@ -196,15 +209,22 @@ bool ForwardOp::retry() {
     if (request_.has_lost_client() && !request_.is_part_of_write()) return true;
     if (ClientCore* const client = origin()) {
         std::set<uint64_t>& retries = client->cluster.retries;
-        if (request_.order != 0 && !retries.empty() && *retries.begin() < request_.order) {
-            try_later(peers_.clock.now_ms());  // behind those before it
-            return false;
+        const bool is_first = request_.order == 0 || retries.empty() || *retries.begin() >= request_.order;
+        const RetryOrder::Verdict verdict = is_first ? judge_retry() : RetryOrder::Verdict::wait;
+        if (verdict != RetryOrder::Verdict::send) {
+            try_later(peers_.clock.now_ms());
+            if (verdict == RetryOrder::Verdict::wait) return false;
+            fail("TRYAGAIN a later command on the same key may have run; this command was not applied");
+            return true;
         }
         client->cluster.forwards_astray = true;
         retries.erase(request_.order);
     }
-    if (++request_.attempts > kMostAttempts && !request_.waits) return on_deadline();
+    ++request_.attempts;
+    if (is_named_node_gone()) return on_deadline();
     TORC_CHECK(!request_.maybe_applied || request_.resendable);  // Invariant 3
+    if (RetryOrder* const order = forwarder_.retry_order_of(request_))
+        order->note_sent_again(request_.place, peers_.plans.topology().version);
     forwarder_.send(std::move(request_));
     return true;
 }
@@ -275,6 +295,8 @@ bool ForwardOp::leave_target(int64_t now_ms) {
     const bool is_in_doubt = request_.write && !request_.resendable && !is_blocked_;
     if (is_in_doubt && request_.gives_up_on_suspect) return on_deadline();
     if (is_in_doubt && (!request_.waits || now_ms < sent_ms_ + peers_.clock.request_timeout_ms())) return false;
+    // A read that can't go elsewhere now may still be answered, as long as the link lives.
+    if (!request_.write && judge_retry() != RetryOrder::Verdict::send) return false;
     // Where it waited it mustn't be called any more.
     if (request_.waits) end_session();
     if (is_in_doubt) return on_deadline();

@@ -1,6 +1,6 @@
-// A command on its way to the node that coordinates it, and back. When that node dies a read is sent again;
-// a write is in doubt (invariant 3), unless it was known to wait for elements there, or can be finished from
-// its receipt.
+// A command on its way to the node that coordinates it, and back. When that node dies a read is sent again,
+// if retry_order.h allows it. A write is in doubt (invariant 3), unless it was known to wait for elements
+// there, or can be finished from its receipt. A command that didn't run is retried until its deadline.
 #pragma once
 
 #include <memory>
@@ -35,6 +35,8 @@ class ForwardOp final : public BusOp {
   private:
     void try_later(int64_t at_ms);
     bool retry();
+    RetryOrder::Verdict judge_retry() const;
+    bool is_named_node_gone() const;
     void end_session();
     bool wait_anew();
     bool end_if_unblocked();

@@ -15,6 +15,7 @@
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/dispatch/gates.h"
 #include "node/peers/bus_executor.h"
+#include "node/routing/retry_order.h"
 
 namespace torc {
 
@@ -71,6 +72,8 @@ struct ForwardedRequest {
     // ---- attempts
     int64_t deadline_ms = 0;  // monotonic; 0: the request timeout from when it is sent
     int attempts = 0;
+    TouchedKeys keys;             // empty: its retries need no order beyond `order`
+    RetryOrder::Place place = 0;  // in its client's RetryOrder, which has taken `keys`; 0: none
     /// An earlier attempt of a write was never answered, so no reply may say that it wasn't applied.
     bool maybe_applied = false;
     bool has_firm_deadline = false;    // a read that doesn't wait longer for a busy node

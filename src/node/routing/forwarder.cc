@@ -55,7 +55,7 @@ void follow_selects(ClientCore& client, ForwardedRequest& request) {
 
 }  // namespace
 
-void Forwarder::bind_to_client(ClientCore& client, ForwardedRequest& request) const {
+void Forwarder::bind_to_client(ClientCore& client, ForwardedRequest& request) {
     ClusterClient& state = client.cluster;
     request.session = client.state->id;
     request.origin = client.replies;
@@ -67,14 +67,31 @@ void Forwarder::bind_to_client(ClientCore& client, ForwardedRequest& request) co
     request.write_level = state.request.write_level;
     state.begin_forward(request.write, peers_.plans.topology().version);
     state.forwards_resendable |= !request.write || request.resendable;
+    // An executor relays one write at a time.
+    if (request.keys.empty() || client.feeder != nullptr) return;
+    request.place = retry_orders_[request.session].add(
+        {.keys = std::move(request.keys), .writes = request.write, .is_part = request.order == 0},
+        state.forwards_version);
+}
+
+void Forwarder::end_forward(ClientCore& client, RetryOrder::Place place, std::string_view reply) {
+    client.cluster.end_forward();
+    if (place == 0) return;
+    if (const auto order = retry_orders_.find(client.state->id); order != retry_orders_.end())
+        order->second.note_ended(place, reply.starts_with('-'));
+}
+
+RetryOrder* Forwarder::retry_order_of(const ForwardedRequest& request) {
+    const auto order = request.place == 0 ? retry_orders_.end() : retry_orders_.find(request.session);
+    return order == retry_orders_.end() ? nullptr : &order->second;
 }
 
 Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
     ClusterClient& state = client.cluster;
+    request.order = state.next_order++;
     bind_to_client(client, request);
     request.local = client.state->local;
-    request.order = state.next_order++;
-    // An earlier read that is sent again would see this write, which the client sent after it.
+    // An earlier read of another key may be sent again, and would then take effect after this write.
     request.finishable =
         !state.forwards_resendable && !request.waits && !request.transaction && client.feeder == nullptr;
     const ShardPlan& plan = peers_.plans.plan(request.shard);
@@ -100,11 +117,12 @@ Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
         state.forwards_astray = state.forwards_write = true;  // the next command waits for all replies
     const size_t bytes = request.commands.bytes().size() + request.commands.words() * sizeof(std::string);
     state.forwarded_bytes += bytes;
-    request.done = [ticket = reserve_reply(client), bytes](std::string_view reply) {
+    request.done = [this, ticket = reserve_reply(client), bytes,
+                    place = request.place](std::string_view reply) {
         if (ClientCore* const origin = ticket.client()) {
             if (origin->cluster.waits_elsewhere)
                 reply = origin->end_remote_wait(reply, origin->cluster.forwards_write);
-            origin->cluster.end_forward();
+            end_forward(*origin, place, reply);
             origin->cluster.forwarded_bytes -= bytes;
         }
         ticket.complete(reply);
@@ -124,11 +142,12 @@ std::shared_ptr<Gather> Forwarder::begin_gather(ClientCore& client, GatherKind k
 }
 
 void Forwarder::bind_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
-                          ForwardedRequest& request) const {
+                          ForwardedRequest& request) {
     bind_to_client(client, request);
     client.cluster.forwards_astray = true;
-    request.done = [gather, part, origin = client.replies](std::string_view reply) {
-        if (ClientCore* const sender = origin->client()) sender->cluster.end_forward();
+    request.done = [this, gather, part, origin = client.replies,
+                    place = request.place](std::string_view reply) {
+        if (ClientCore* const sender = origin->client()) end_forward(*sender, place, reply);
         gather->part(part, reply);
     };
 }
@@ -305,6 +324,7 @@ void Forwarder::end_watch(ClientCore& client) {
 void Forwarder::forget(ClientCore& client) {
     // An executor has sessions on other nodes only if its commands were relayed.
     if (client.feeder != nullptr && client.cluster.sessions_at.empty()) return;
+    if (client.feeder == nullptr) retry_orders_.erase(client.state->id);
     end_sessions(client);
     peers_.runner.end_waits(client.state->id);
 }

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -57,9 +58,12 @@ class Forwarder {
     std::shared_ptr<Gather> begin_gather(ClientCore& client, GatherKind kind);
     /// Prepares a part that is passed to send() later. The client's next commands don't overtake it.
     void bind_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
-                   ForwardedRequest& request) const;
+                   ForwardedRequest& request);
     /// Makes one attempt. ForwardOp calls it for the next one.
     void send(ForwardedRequest&& request);
+
+    /// Null if the request has no place in one, or its client has left.
+    RetryOrder* retry_order_of(const ForwardedRequest& request);
 
     /// For the merges that ForwardOps keep.
     SpareBuffers& buffers() { return buffers_; }
@@ -70,7 +74,8 @@ class Forwarder {
     void forget(ClientCore& client);
 
   private:
-    void bind_to_client(ClientCore& client, ForwardedRequest& request) const;
+    void bind_to_client(ClientCore& client, ForwardedRequest& request);
+    void end_forward(ClientCore& client, RetryOrder::Place place, std::string_view reply);
     void aim_blocked_command(ForwardedRequest& request) const;
     void send_to_peer(ForwardedRequest&& request, NodeId target);
     void run_here(ForwardedRequest&& request);
@@ -85,6 +90,7 @@ class Forwarder {
     const CommandRules& rules_;
     Rng& rng_;
     SpareBuffers buffers_;
+    std::unordered_map<uint64_t, RetryOrder> retry_orders_;  // by the client's id, until forget()
 };
 
 }  // namespace torc

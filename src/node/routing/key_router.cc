@@ -267,6 +267,7 @@ Routed KeyRouter::forward_or_redirect(const RouteInput& in, SlotId slot, const S
     packer_.pack(request.commands, in.client, in.spec(), in.args);
     request.write = write;
     request.resendable = is_resendable(in.spec());
+    request.keys = rules_.touched_keys(in);
     request.shard = shard_of(slot);
     if (__builtin_expect(may_wait_for_elements(in.spec()), 0)) {
         request.waits = in.client.cluster.waits_elsewhere = true;

@@ -279,6 +279,7 @@ Routed KeylessRouter::route_script(const RouteInput& in) {
     ForwardedRequest request;
     packer_.pack(request.commands, in.client, in.spec(), in.args);
     request.write = write;
+    request.keys.add_any();
     return forwarder_.forward(in.client, std::move(request));
 }
 

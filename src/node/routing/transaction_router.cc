@@ -35,6 +35,7 @@ Routed TransactionRouter::route_watch(const RouteInput& in, SlotId slot, bool on
     state.watch.node = target;
     ForwardedRequest request;
     request.commands.add(in.args);
+    request.keys = rules_.touched_keys(in);
     request.shard = shard_of(slot);
     request.node = target;
     return forwarder_.forward(in.client, std::move(request));
@@ -131,10 +132,10 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
         // The node that watched can no longer tell whether the keys have changed.
         return abort(in);
     }
+    if (write && !state.reads.empty() && (target != 0 || !has_keys)) return in.wait_for_replies();
     if (target != 0) {
         if (holds_back_node_commands(in.client)) return Routed::wait;
         if (refuses_forwarding(in)) return Routed::refused;
-        if (write && !state.reads.empty()) return in.wait_for_replies();
         return forward_exec(in, slot, watches ? target : 0);
     }
     // This node can't log what its copy lacks.
@@ -172,6 +173,7 @@ Routed TransactionRouter::forward_exec(const RouteInput& in, SlotId slot, NodeId
     ForwardedRequest request = pack(in);
     request.selects = std::move(selects);
     request.write = rules_.is_write(in);
+    request.keys = rules_.touched_keys(in);
     request.shard = shard_of(slot);
     request.node = node;
     request.watches = in.client.cluster.watch.node != 0;

@@ -227,6 +227,62 @@ TEST_F(Errands, WhatIsTriedAgainKeepsItsOrder) {
     EXPECT_THAT(names, ElementsAre("SET", "INCR"));
 }
 
+TEST_F(Errands, RetriesGoOnUntilTheDeadline) {
+    begin();
+    EXPECT_EQ((*client_)("INCR " + key_), "");
+    for (int attempt = 0; attempt < 70; ++attempt) {
+        reply(kB, forward_to(kB).op(), {}, BusStatus::later);
+        pass_ms(25);
+        ASSERT_EQ(client_->take(), "") << attempt;
+    }
+    reply(kB, forward_to(kB).op(), ":1\r\n");
+    EXPECT_EQ(client_->take(), ":1\r\n");
+}
+
+TEST_F(Errands, AnEndlessWaitEndsWithoutItsNode) {
+    begin();
+    EXPECT_EQ((*client_)("SET " + key_ + " v"), "");
+    reply(kB, forward_to(kB).op(), "+OK\r\n");
+    unlink(kB);
+    EXPECT_EQ((*client_)("WAIT 2 0"), "+OK\r\n");
+    for (int i = 0; i < 80; ++i) pass_ms(25);
+    EXPECT_THAT(client_->take(), StartsWith("-NOREPLICAS"));
+}
+
+TEST_F(Errands, AReturnedReadRunsAgainOnlyIfTheWriteBehindItIsReturnedToo) {
+    begin();
+    const std::string key = foreign_key(kB);
+    client_->send_only("GET " + key + "\r\nDEL " + key + "\r\n");
+    settle();
+    for (const BusStatus of_write : {BusStatus::too_late, BusStatus::done}) {
+        const std::vector<Sent> sent = sent_to(kB, BusKind::forward);
+        ASSERT_THAT(sent, SizeIs(2));
+        EXPECT_EQ(decode_forward(sent[0].body)->commands.front().front(), "GET");
+        reply(kB, sent[0].op(), {}, BusStatus::too_late);
+        pass_ms(100);
+        EXPECT_THAT(sent_to(kB, BusKind::forward), IsEmpty());
+        reply(kB, sent[1].op(), ":1\r\n", of_write);
+        for (int i = 0; i < 3; ++i) pass_ms(25);
+    }
+    EXPECT_THAT(sent_to(kB, BusKind::forward), IsEmpty());
+    EXPECT_THAT(client_->take(), ::testing::MatchesRegex("-TRYAGAIN[^\r]*\r\n:1\r\n"));
+}
+
+TEST_F(Errands, AReadNextToAWriteOfItsKeyWaitsForASuspect) {
+    begin();
+    const std::string key = foreign_key(kB), other = foreign_key(kB, "other");
+    client_->send_only("GET " + key + "\r\nDEL " + key + "\r\nDEL " + other + "\r\nGET " + other + "\r\n");
+    settle();
+    const std::vector<Sent> sent = sent_to(kB, BusKind::forward);
+    ASSERT_THAT(sent, SizeIs(4));
+    alive(kB, Liveness::suspect);
+    publish();
+    for (int i = 0; i < 7; ++i) pass_ms(100);
+    for (const NodeId node : {kC, kD}) EXPECT_THAT(sent_to(node, BusKind::forward), IsEmpty());
+    for (const Sent& each : sent) reply(kB, each.op(), ":1\r\n");
+    EXPECT_EQ(client_->take(), ":1\r\n:1\r\n:1\r\n:1\r\n");
+}
+
 TEST_F(Errands, WhatComesHomeRunsInItsOrder) {
     begin();
     client_->send_only("SET " + key_ + " 5\r\nINCR " + key_ + "\r\nDEL " + key_ + "\r\n");
