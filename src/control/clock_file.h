@@ -1,6 +1,6 @@
 // The file `cluster-clock` carries the cluster time over a restart (docs/internals/disk-formats.md). Until
 // the machine reboots, its monotonic clock says how long the node was down. After a reboot only the wall
-// clock does, and the saved time is a lower bound.
+// clock does. The file has that clock's reading too, because the cluster time may be hours behind it.
 //
 // Thread rule: one thread at a time. The calls block on the disk.
 #pragma once
@@ -22,7 +22,8 @@ class ClockFile {
 
     /// Sets the clock to the best estimate. Without a readable file that is the machine's time.
     void restore();
-    /// Saves the time at the first call, after a step, and once a minute. A failure is logged.
+    /// Saves the time at the first call, after a step of it or of the wall clock, and once a minute. A
+    /// failure is logged.
     void save_if_due();
 
   private:
@@ -31,7 +32,7 @@ class ClockFile {
     Disk& disk_;
     NodeClock& clock_;
     const std::string directory_;
-    int64_t saved_offset_us_ = 0;
+    int64_t saved_offset_us_ = 0, saved_machine_offset_us_ = 0;
     int64_t next_save_us_ = 0;  // monotonic
     RepeatedWarning trouble_{clock_};
 };

@@ -255,10 +255,8 @@ void ControlPlane::on_tick() {
     database_gate_.file().poll(*host_, ms);
 }
 
-/// `at` is the time that the membership was last given, to which its offsets refer.
 void ControlPlane::tick_clock(Membership::Now at) {
-    const int64_t median_ms = at.wall_ms + state_.membership.cluster_clock_offset_ms();
-    clock_sync_.on_tick(state_.ring(), (median_ms - at.monotonic_ms) * 1000);
+    clock_sync_.on_tick(state_.ring(), state_.membership, at);
     state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
 }
 

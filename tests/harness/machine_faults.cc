@@ -1,4 +1,4 @@
-// A library for LD_PRELOAD that gives one process a faulty disk and a wrong wall clock.
+// A library for LD_PRELOAD that gives one process a faulty disk, a wrong wall clock or a new boot id.
 //
 // machine_faults.py controls it through the file that TORC_FAULTS names, which both map into memory. Only
 // files whose path begins with `Faults::path_prefix` and contains `Faults::path_part` are affected.
@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cerrno>
 #include <climits>
+#include <cstdarg>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -28,6 +29,7 @@ struct Faults {
     std::atomic<int64_t> write_delay_ms;
     std::atomic<int64_t> sync_delay_ms;
     std::atomic<int64_t> read_delay_ms;
+    std::atomic<int64_t> boot_number;
     char path_prefix[1024];
     char path_part[256];
 };
@@ -79,6 +81,22 @@ int clock_gettime(clockid_t clock, timespec* time) noexcept {
     const int result = real(clock, time);
     if (result == 0 && clock == CLOCK_REALTIME) time->tv_sec += faults->clock_offset_s;
     return result;
+}
+
+int open(const char* path, int flags, ...) {
+    REAL(open);
+    if (faults->boot_number != 0 && std::string_view(path) == "/proc/sys/kernel/random/boot_id") {
+        const int fd = memfd_create("boot_id", MFD_CLOEXEC);
+        dprintf(fd, "boot-%lld\n", static_cast<long long>(faults->boot_number));
+        lseek(fd, 0, SEEK_SET);
+        return fd;
+    }
+    va_list rest;
+    va_start(rest, flags);
+    const bool has_mode = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE;
+    const mode_t mode = has_mode ? va_arg(rest, mode_t) : 0;
+    va_end(rest);
+    return real(path, flags, mode);
 }
 
 ssize_t pread(int fd, void* into, size_t size, off_t offset) {

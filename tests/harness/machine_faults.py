@@ -1,4 +1,4 @@
-"""Gives one process a faulty disk or a wrong wall clock, through the library of machine_faults.cc.
+"""Gives one process a faulty disk, a wrong wall clock or a new boot id, through the library of machine_faults.cc.
 
     faults = MachineFaults(binary, directory)
     node = Node(binary, root, name, prefix=faults.prefix)
@@ -13,7 +13,7 @@ import struct
 import tempfile
 
 NUMBERS = ("clock_offset_s", "read_errno", "write_errno", "sync_errno", "write_delay_ms", "sync_delay_ms",
-           "read_delay_ms")
+           "read_delay_ms", "boot_number")
 LAYOUT = struct.Struct(f"{len(NUMBERS)}q1024s256s")
 FOREVER_MS = 1 << 40  # a delay that lasts until heal()
 

@@ -121,5 +121,87 @@ TEST_F(ClockSteps, AClusterRecoversFromAFarFutureTime) {
     expect_locks_expire(b_);
 }
 
+/// Default settings.
+class WrongClusterTime : public LeaderClientsFixture {
+  protected:
+    static constexpr int64_t kHour = 3600 * kS;
+
+    WrongClusterTime() : LeaderClientsFixture({.anti_entropy_seconds = 60, .threads = 2}) { b_ = 1, c_ = 2; }
+
+    const NodeClock& clock(unsigned machine) {
+        return cluster_.machine(machine).process->node().core().environment.clock;
+    }
+    /// The cluster time minus the machine's.
+    int64_t lead_us(unsigned machine) {
+        return clock(machine).offset_us() - clock(machine).machine_offset_us();
+    }
+    void step_all(int64_t us) {
+        for (const unsigned machine : {a_, b_, c_}) cluster_.jump_clock(machine, us);
+    }
+    void reboot_all(int64_t downtime_us) {
+        cluster_.run_for(2 * kS);  // for the logs' sync
+        for (const unsigned machine : {a_, b_, c_}) cluster_.power_loss(machine);
+        step_all(downtime_us);
+        for (const unsigned machine : {a_, b_, c_}) ASSERT_TRUE(cluster_.start(machine));
+        cluster_.run_for(3 * kS);
+    }
+    int64_t ttl_s(const std::string& key) { return std::stoll(ask(b_, "TTL " + key).substr(1)); }
+    /// As a client does that computes the time from its own machine's clock.
+    void set_to_expire_in_a_minute(const std::string& key) {
+        const int64_t at_s = clock(b_).machine().wall_ms() / 1000 + 60;
+        EXPECT_EQ(ask(b_, fmt::format("SET {} v EXAT {}", key, at_s)), "+OK\r\n");
+    }
+};
+
+TEST_F(WrongClusterTime, ARebootTakesOnlyTheDowntimeFromAKey) {
+    ASSERT_EQ(ask(b_, "SET old v EX 3600"), "+OK\r\n");
+    for (const unsigned machine : {a_, b_, c_}) cluster_.freeze(machine);
+    step_all(8 * kHour);
+    for (const unsigned machine : {a_, b_, c_}) cluster_.thaw(machine, true);
+    cluster_.run_for(2 * kS);
+    ASSERT_EQ(ask(b_, "SET new v EX 3600"), "+OK\r\n");
+    for (const int64_t left_s : {3000, 2400}) {
+        reboot_all(600 * kS);
+        for (const char* const key : {"old", "new"}) EXPECT_NEAR(ttl_s(key), left_s - 15, 15) << key;
+    }
+}
+
+TEST_F(WrongClusterTime, ATimeAheadOfAllClocksIsSetBack) {
+    ASSERT_EQ(
+        ask(connect(b_), {"SET old v EX 3600", "SET changed 1", "SET deleted v", "SET back v", "DEL back"}),
+        "+OK\r\n+OK\r\n+OK\r\n+OK\r\n:1\r\n");
+    step_all(-8 * kHour);
+    // No command fails while the nodes step at different moments.
+    for (int n = 1; n <= 120; ++n) ASSERT_EQ(ask(n % 3, "INCR count"), fmt::format(":{}\r\n", n));
+    cluster_.run_for(2 * kS);
+    for (const unsigned machine : {a_, b_, c_}) EXPECT_NEAR(lead_us(machine), 0, 200 * kMs);
+    set_to_expire_in_a_minute("new");
+    EXPECT_NEAR(ttl_s("new"), 59, 2);
+    // The earlier versions of these keys have stamps from the future.
+    EXPECT_EQ(ask(connect(c_), {"SET changed 2", "DEL deleted", "SET back again", "SET lock v PX 100"}),
+              "+OK\r\n:1\r\n+OK\r\n+OK\r\n");
+    reboot_all(0);
+    step_all(8 * kHour);
+    cluster_.run_for(12 * kS);
+    EXPECT_EQ(
+        ask(connect(a_), {"EXISTS old", "EXISTS new", "GET changed", "GET deleted", "GET back", "GET lock"}),
+        ":1\r\n:1\r\n" + bulk("2") + "$-1\r\n" + bulk("again") + "$-1\r\n");
+}
+
+TEST_F(WrongClusterTime, OnlyAllClocksOfAMajoritySetTheTimeBack) {
+    for (const unsigned machine : {a_, b_}) cluster_.jump_clock(machine, -kHour);
+    cluster_.run_for(13 * kS);
+    EXPECT_NEAR(lead_us(a_), kHour, kS) << "one clock is right";
+    isolate(a_);
+    cluster_.crash(c_);
+    cluster_.run_for(20 * kS);
+    EXPECT_NEAR(lead_us(a_), kHour, kS) << "the node is alone";
+    cluster_.net.heal();
+    EXPECT_TRUE(run_until(30 * kS, [this] { return std::max(lead_us(a_), lead_us(b_)) < 200 * kMs; }));
+    ASSERT_TRUE(cluster_.start(c_));
+    cluster_.run_for(3 * kS);
+    EXPECT_NEAR(clock(c_).wall_ms(), clock(a_).wall_ms(), 200);
+}
+
 }  // namespace
 }  // namespace torc

@@ -23,6 +23,8 @@ constexpr int64_t kSlewDivisor = 1000;
 constexpr int64_t kLagTimeoutUs = 1'000'000;
 /// A node that no member answers may still take writes, so it dates its log by its estimate after this long.
 constexpr int64_t kMaxLogHoldMs = 10'000;
+/// The cluster time may be ahead of all clocks for this long, so that it outlasts a brief step back.
+constexpr int64_t kMaxAheadForUs = 10'000'000;
 constexpr int64_t kMaxClockUs = int64_t{1} << 58;  // keeps sums from overflowing
 
 }  // namespace
@@ -101,7 +103,9 @@ void ClockSync::compare(int64_t theirs_us, int64_t asked_us) {
     if (lag_noticed_us_ && asked_us >= *lag_noticed_us_) clock_.confirm(machine_us);
 }
 
-void ClockSync::on_tick(const RingState& ring, int64_t reference_us) {
+void ClockSync::on_tick(const RingState& ring, const Membership& membership, Membership::Now at) {
+    const int64_t machine_us = (at.wall_ms - at.monotonic_ms) * 1000;
+    const int64_t reference_us = machine_us + membership.cluster_clock_offset_ms() * 1000;
     const int64_t now_us = clock_.monotonic_us();
     const int64_t elapsed_us = now_us - std::exchange(last_tick_us_, now_us);
     reference_us_ = reference_us;
@@ -117,6 +121,7 @@ void ClockSync::on_tick(const RingState& ring, int64_t reference_us) {
     } else {
         choose_estimate(ring);
     }
+    step_back_if_ahead(latest_clock_us(ring, membership, machine_us));
     if (is_set() || follows_reference || clock_.uptime_ms() >= kMaxLogHoldMs) clock_.release_log_time();
     watch_machine_clock();
     if (now_us >= next_ask_us_) ask_next_peers();
@@ -148,6 +153,40 @@ void ClockSync::watch_machine_clock() {
     } else if (!lag_noticed_us_) {
         lag_noticed_us_ = next_ask_us_ = now_us;
     }
+}
+
+/// The offset of the latest wall clock among the members that aren't down. Nothing unless they are a
+/// majority, because the clocks of a minority may all be wrong.
+std::optional<int64_t> ClockSync::latest_clock_us(const RingState& ring, const Membership& membership,
+                                                  int64_t own_us) const {
+    if (ring.member(self_) == nullptr) return std::nullopt;
+    size_t clocks = 1;
+    int64_t max_lead_ms = 0;
+    for (const Member* const member : membership.members()) {
+        const bool is_running = member->liveness == Liveness::alive || member->liveness == Liveness::suspect;
+        if (!is_running || !member->clock_known || ring.member(member->facts.id) == nullptr) continue;
+        ++clocks;
+        max_lead_ms = std::max(max_lead_ms, member->clock_offset_ms);
+    }
+    if (2 * clocks <= ring.members.size()) return std::nullopt;
+    return own_us + std::min(max_lead_ms, kMaxClockUs / 1000) * 1000;
+}
+
+/// A time that is ahead expires keys whose clients have computed their expiry time. The step is the smallest
+/// that ends this, since existing keys live longer by as much. The other members follow in compare().
+void ClockSync::step_back_if_ahead(std::optional<int64_t> latest_us) {
+    const int64_t now_us = clock_.monotonic_us();
+    const int64_t lead_us = latest_us ? clock_.offset_us() - *latest_us : 0;
+    if (lead_us < NodeClock::kMinStepUs) return ahead_since_us_.reset();
+    if (!ahead_since_us_) ahead_since_us_ = now_us;
+    if (now_us - *ahead_since_us_ < kMaxAheadForUs) return;
+    log_warning(
+        "The cluster time was {} ms ahead of all machines' clocks, and is set back. Existing keys "
+        "expire that much later",
+        lead_us / 1000);
+    clock_.set_offset_us(*latest_us);
+    is_set_ = true;
+    ahead_since_us_.reset();
 }
 
 void ClockSync::slew(int64_t elapsed_us) {

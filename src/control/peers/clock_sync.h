@@ -5,9 +5,10 @@
 //   afterwards    the time advances with the monotonic clock, and drifts slowly towards the reference, which
 //                 is the median of the machines' wall clocks
 //   two differ    the node whose time is further from the reference takes the other's
+//   it is ahead   of every running member's clock for 10 s: it steps back to the latest of those clocks
 //
-// The reference thus chooses among the members' times but never replaces them, so a step of any number of
-// wall clocks changes nothing.
+// The reference thus chooses among the members' times but never replaces them, so a forward step of any
+// number of wall clocks changes nothing.
 //
 // Thread rule: the control thread, except is_set().
 #pragma once
@@ -22,6 +23,7 @@
 
 #include "base/io/repeated_warning.h"
 #include "base/node_clock.h"
+#include "cluster/gossip/membership.h"
 #include "cluster/ring/ring.h"
 #include "cluster/wire/node_id.h"
 
@@ -40,8 +42,8 @@ class ClockSync {
     void on_peer_lost(NodeId peer) { versions_.erase(peer); }
     /// A malformed message is ignored.
     void on_message(const RingState& ring, NodeId from, std::string_view payload);
-    /// Every 25 ms. `reference_us` is an offset, as NodeClock defines it.
-    void on_tick(const RingState& ring, int64_t reference_us);
+    /// Every 25 ms. `at` is the time that the membership was last given, to which its offsets refer.
+    void on_tick(const RingState& ring, const Membership& membership, Membership::Now at);
     /// Steps to the reference, at an operator's request. The other members follow.
     void accept_reference();
     std::vector<Outgoing> take_outgoing() { return std::exchange(outgoing_, {}); }
@@ -58,6 +60,9 @@ class ClockSync {
     void choose_estimate(const RingState& ring);
     void compare(int64_t theirs_us, int64_t asked_us);
     void watch_machine_clock();
+    std::optional<int64_t> latest_clock_us(const RingState& ring, const Membership& membership,
+                                           int64_t own_us) const;
+    void step_back_if_ahead(std::optional<int64_t> latest_us);
     void slew(int64_t elapsed_us);
     void move_to(int64_t offset_us);
 
@@ -71,7 +76,7 @@ class ClockSync {
     NodeId last_asked_ = 0;
     // Monotonic times.
     int64_t last_tick_us_, next_ask_us_ = 0;
-    std::optional<int64_t> lag_noticed_us_;
+    std::optional<int64_t> lag_noticed_us_, ahead_since_us_;
     RepeatedWarning skew_warning_{clock_};
     std::vector<Outgoing> outgoing_;
 };

@@ -1,5 +1,7 @@
 #include "node/transactions/step_server.h"
 
+#include <cstdlib>
+
 #include "base/hashing/hash.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/call.h"
@@ -230,7 +232,9 @@ StepReply StepServer::apply(Call& call, const ShardStep& step) {
         return step.moves_keys && !have_arrived(step, *changes) ? StepReply{StepStatus::partly_applied}
                                                                 : reply;
 
-    const bool may_have_lapsed = !step.is_linearizable && call.now_ms - locked_ms >= LapsedLocks::kLapseMs;
+    // A lock from the future has an unknown age: the cluster time was set back.
+    const bool may_have_lapsed =
+        !step.is_linearizable && std::abs(call.now_ms - locked_ms) >= LapsedLocks::kLapseMs;
     const TemporaryValue time(worker_.run.now_ms, changes->time_ms);
     const TemporaryValue never_blocks(call.client.in_multi, true);
     bool is_exact = true;

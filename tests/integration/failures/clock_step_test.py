@@ -9,7 +9,7 @@ import sys
 import time
 import unittest
 
-from harness.cluster import Cluster
+from harness.cluster import Cluster, insist
 from harness.machine_faults import MachineFaults
 from harness.node import Node, Workplace
 from harness.wait import wait_for
@@ -84,6 +84,55 @@ class ClockSteps(unittest.TestCase):
         field = rdb.partition(b"ctime")[2]  # a 32-bit integer, or a string with its length
         created = int.from_bytes(field[1:5], "little") if field[0] == 0xc2 else int(field[1:1 + field[0]])
         self.assertAlmostEqual(created, time.time(), delta=600)
+
+
+class WrongClusterTime(unittest.TestCase):
+    """Three nodes with default settings, whose clocks step together."""
+
+    def setUp(self):
+        root = self.enterContext(Workplace("clock-step"))
+        self.faults = MachineFaults(SERVER, os.path.join(root, "no-disk"))
+        self.cluster = Cluster(SERVER, root)
+        self.cluster.options = ["--cluster-enabled", "yes"]
+        self.addCleanup(self.cluster.stop)
+        self.nodes = [self.cluster.add(prefix=self.faults.prefix) for _ in range(3)]
+        self.cluster.wait_settled()
+
+    def write(self, prefix, *expiry):
+        keys = [f"{prefix}:{i}" for i in range(50)]
+        for key in keys:
+            insist(self.nodes[0], "all", "SET", key, "v", *expiry)
+        return keys
+
+    def assert_ttls(self, keys, low, high):
+        ttls = [insist(self.nodes[1], "quorum", "TTL", key) for key in keys]
+        self.assertTrue(low <= min(ttls) and max(ttls) <= high, f"the TTLs are {min(ttls)} to {max(ttls)}")
+
+    def test_a_reboot_takes_only_the_downtime(self):
+        keys = self.write("old", "EX", 3600)
+        self.faults.set(clock_offset_s=8 * 3600)  # all that a process sees of a pause with its monotonic clock
+        wait_for("the skew shows", lambda: int(self.nodes[0].field("clock_skew_ms")) > 7 * 3_600_000)
+        keys += self.write("new", "EX", 3600)
+        for node in self.nodes:
+            node.terminate()
+        self.faults.set(clock_offset_s=8 * 3600 + 600, boot_number=1)
+        for node in self.nodes:
+            node.start()
+        for node in self.nodes:
+            node.wait_ready()
+        self.cluster.wait_settled()
+        self.assert_ttls(keys, 2800, 3000)
+
+    def test_a_time_ahead_of_all_clocks_is_set_back(self):
+        old = self.write("old", "EX", 3600)
+        self.faults.set(clock_offset_s=-3600)
+        wait_for("all nodes step back",
+                 lambda: all(int(node.call("TIME")[0]) < time.time() - 3598 for node in self.nodes), 30)
+        new = self.write("new", "EXAT", int(time.time()) - 3600 + 600)
+        self.faults.heal()
+        wait_for("the skew shows", lambda: int(self.nodes[0].field("clock_skew_ms")) > 3_590_000)
+        self.assert_ttls(new, 500, 601)
+        self.assert_ttls(old, 7000, 7200)
 
 
 if __name__ == "__main__":
