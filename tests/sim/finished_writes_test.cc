@@ -120,9 +120,9 @@ TEST_F(FinishedWrites, DeltasAreFinishedInTheirOrder) {
 }
 
 TEST_F(FinishedWrites, AWriteBehindAnUnansweredReadStaysInDoubt) {
-    // The read is sent again and sees the second write, whose reply would contradict it.
+    // The read isn't sent again, since it would see the second write.
     const Reply reply = send_and_stall("INCR {0}\r\nGET {0}\r\nINCR {0}");
-    EXPECT_THAT(after_crash(reply), testing::AllOf(StartsWith(":1\r\n$1\r\n"), HasSubstr("-INDOUBT")));
+    EXPECT_THAT(after_crash(reply), testing::AllOf(StartsWith(":1\r\n-TRYAGAIN"), HasSubstr("-INDOUBT")));
 }
 
 /// Each datacenter has a coordinator, so the third machine can write the key without fencing the first.
