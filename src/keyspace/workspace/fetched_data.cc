@@ -44,6 +44,23 @@ void FetchedData::want_unchanged(std::string_view name, const KeyVersion& versio
     want(name).expected = version;
 }
 
+void FetchedData::want_listed_versions(DbId db) {
+    if (!dbs_with_versions_.insert(db).second) return;
+    for (const auto& [asked, listing] : listings_)
+        if (asked.second.db == db) want_versions(listing);
+}
+
+void FetchedData::want_versions(const ShardListing& listing) {
+    for (const KeyInListing& listed : listing.keys)
+        if (!keys_.contains(listed.name) && !versions_.contains(listed.name)) want(listed.name);
+}
+
+uint64_t FetchedData::digest_of(std::string_view name) const {
+    if (const auto key = keys_.find(name); key != keys_.end()) return key->second.version.digest;
+    const auto version = versions_.find(name);
+    return version == versions_.end() ? 0 : version->second.digest;
+}
+
 std::optional<std::string_view> FetchedData::first_wanted_key() const {
     for (const auto& [shard, wants] : wants_)
         if (!wants.keys.empty()) return wants.keys.begin()->first;
@@ -72,13 +89,14 @@ bool FetchedData::add(const ShardStep& step, StepReply reply) {
     if (reply.cells.size() != step.keys.size() || reply.listings.size() != step.listings.size()) return false;
     for (size_t i = 0; i < step.keys.size(); ++i) {
         if (!step.keys[i].wants_cell)
-            watched_.try_emplace(step.keys[i].name, reply.cells[i].version);
+            versions_.try_emplace(step.keys[i].name, reply.cells[i].version);
         else if (!add_cell(step.keys[i].name, std::move(reply.cells[i]), reply.least_sequence))
             return false;
     }
     for (size_t i = 0; i < step.listings.size(); ++i) {
         for (const KeyInListing& listed : reply.listings[i].keys)
             bytes_ += sizeof listed + listed.name.size();
+        if (dbs_with_versions_.contains(step.listings[i].db)) want_versions(reply.listings[i]);
         listings_.try_emplace({step.shard, step.listings[i]}, std::move(reply.listings[i]));
     }
     return true;
@@ -105,9 +123,9 @@ bool FetchedData::add_cell(const std::string& name, FetchedCell fetched, uint64_
 
 std::vector<ShardStep> FetchedData::validation_steps() const {
     std::vector<StepKey> keys;
-    keys.reserve(keys_.size() + watched_.size());
+    keys.reserve(keys_.size() + versions_.size());
     for (const auto& [name, key] : keys_) keys.push_back({.name = name, .expected = key.version});
-    for (const auto& [name, version] : watched_) keys.push_back({.name = name, .expected = version});
+    for (const auto& [name, version] : versions_) keys.push_back({.name = name, .expected = version});
     return steps_by_shard(StepKind::validate, std::move(keys));
 }
 

@@ -28,6 +28,8 @@ class FetchedData {
     void want_page(std::string_view name, uint32_t page);
     /// Makes the key's fetch fail with `changed` unless it has this version.
     void want_unchanged(std::string_view name, const KeyVersion& version);
+    /// Wants the version of each key in the database's listings, also in those that arrive later.
+    void want_listed_versions(DbId db);
 
     size_t wanted() const { return wanted_count_; }
     /// Some wanted key; nothing if only listings are wanted.
@@ -41,6 +43,8 @@ class FetchedData {
     std::vector<ShardStep> validation_steps() const;
 
     const std::map<std::string, Key, std::less<>>& keys() const { return keys_; }
+    /// That of the key's version; 0 if the key has no value, or neither its cell nor its version was fetched.
+    uint64_t digest_of(std::string_view name) const;
     size_t listings() const { return listings_.size(); }
     size_t bytes() const { return bytes_; }
 
@@ -56,10 +60,12 @@ class FetchedData {
     };
 
     WantedKey& want(std::string_view name);
+    void want_versions(const ShardListing& listing);
     bool add_cell(const std::string& name, FetchedCell fetched, uint64_t least_sequence);
 
     std::map<std::string, Key, std::less<>> keys_;
-    std::map<std::string, KeyVersion> watched_;  // checked, but not fetched
+    std::map<std::string, KeyVersion, std::less<>> versions_;  // of keys whose cells weren't wanted
+    std::set<DbId> dbs_with_versions_;
     std::map<std::pair<ShardId, ListingRequest>, ShardListing> listings_;
     std::map<ShardId, Wants> wants_;
     size_t wanted_count_ = 0, bytes_ = 0;

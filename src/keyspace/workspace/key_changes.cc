@@ -165,7 +165,7 @@ CommitRecord changes_of(Workspace& workspace, bool wakes) {
             if (!key.is_changed || workspace.is_too_large()) continue;
             if (key.is_replaced) restate_as_value(workspace, name, key);
             names.push_back(name);
-            out.u64(key.base != nullptr ? key.base->version.digest : 0);
+            out.u64(workspace.fetched().digest_of(name));
             out.string(std::exchange(key.commands, {}));
         }
         if (!names.empty()) record.push_back({shard, std::move(names), out.take()});

@@ -225,6 +225,8 @@ void WorkspaceDatabase::flush(bool /*lazily*/) {
     const RingTable& ring = workspace_.terms().ring;
     if (has_linearizable_cells(ring) && !has_only_linearizable_cells(ring))
         throw KeyRefused{kKeyOfOtherLevel};
+    // A leaderless lock may lapse, and a key is then deleted only if it is unchanged (late_changes.h).
+    if (!has_linearizable_cells(ring)) workspace_.fetched().want_listed_versions(stored_db_);
     std::vector<std::string_view> names;
     pattern_ = "*";
     for (ShardId shard = 0; shard < kShards; ++shard)

@@ -8,6 +8,7 @@
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cluster_state/replica_disks.h"
 #include "keyspace/cluster_state/transaction_state.h"
+#include "keyspace/workspace/late_changes.h"
 #include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/gates.h"
 #include "node/local/dispatch/script_retry.h"
@@ -40,12 +41,6 @@ WriteStamp stamp_of_move(const AttemptId& attempt, int64_t time_ms) {
 /// True for the destination of a move, which had no value when it was locked. The source had one.
 bool is_arrival(const DecodedChanges::OfKey& key) {
     return key.digest == 0;
-}
-
-/// True for a command that overwrites and removes nothing, as far as it is known.
-bool only_inserts(const CommandSpec& spec) {
-    return std::ranges::all_of(spec.keys,
-                               [](const KeySpec& keys) { return keys.flags == (kKeyRW | kKeyInsert); });
 }
 
 }  // namespace
@@ -232,9 +227,7 @@ StepReply StepServer::apply(Call& call, const ShardStep& step) {
         return step.moves_keys && !have_arrived(step, *changes) ? StepReply{StepStatus::partly_applied}
                                                                 : reply;
 
-    // A lock from the future has an unknown age: the cluster time was set back.
-    const bool may_have_lapsed =
-        !step.is_linearizable && std::abs(call.now_ms - locked_ms) >= LapsedLocks::kLapseMs;
+    const bool is_late = !step.is_linearizable && may_have_lapsed(locked_ms, call.now_ms);
     const TemporaryValue time(worker_.run.now_ms, changes->time_ms);
     const TemporaryValue never_blocks(call.client.in_multi, true);
     bool is_exact = true;
@@ -242,7 +235,7 @@ StepReply StepServer::apply(Call& call, const ShardStep& step) {
         is_exact = apply_move(call, step, *changes);
     else
         for (size_t i = 0; i < step.keys.size(); ++i)
-            is_exact &= apply_to_key(call, step.keys[i].name, changes->keys[i], may_have_lapsed);
+            is_exact &= apply_to_key(call, step.keys[i].name, changes->keys[i], is_late);
     peers_.local.cells().finish();
     if (step.moves_keys)  // no value has changed for caching clients
         std::erase_if(worker_.run.news.changes, [](const KeyChange& change) {
@@ -278,13 +271,11 @@ bool StepServer::apply_move(const Call& call, const ShardStep& step, const Decod
     return true;
 }
 
-/// Returns false if a change was left out. After a lapse, clients may have written the key since, and the
-/// late changes must not undo that (invariant 3). Insertions still apply, so an element that was moved isn't
-/// lost.
+/// Returns false if a change was left out, as late ones may be (keyspace/workspace/late_changes.h).
 bool StepServer::apply_to_key(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
-                              bool may_have_lapsed) {
+                              bool is_late) {
     CellKeyspace& cells = peers_.local.cells();
-    const bool is_overtaken = may_have_lapsed && reader_.version_of(name).digest != changes.digest;
+    const bool is_overtaken = is_late && reader_.version_of(name).digest != changes.digest;
     cells.expire(name);
     bool is_exact = !is_overtaken;
     ClusterDatabase database(cells, split_cell_name(name).db, key_slot(name));

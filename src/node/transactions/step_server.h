@@ -35,7 +35,7 @@ class StepServer final : public StepHost {
     bool have_arrived(const ShardStep& step, const DecodedChanges& changes) const;
     bool apply_move(const Call& call, const ShardStep& step, const DecodedChanges& changes);
     bool apply_to_key(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
-                      bool may_have_lapsed);
+                      bool is_late);
 
     WorkerCore& worker_;
     PeerLayer& peers_;

@@ -291,7 +291,7 @@ PastValue PastKeys::find(unsigned db, std::string_view key) {
 PastValue PastKeys::find_with_pending(std::string_view name) {
     const auto pending = pending_.find(name);
     if (pending == pending_.end()) return find_cell(name, terms_);
-    const int64_t time_ms = pending->second.time_ms;
+    const int64_t time_ms = pending->second.time_ms();
     return pending->second.apply(split_cell_name(name).key, find_cell(name, {time_ms, time_ms}), terms_);
 }
 

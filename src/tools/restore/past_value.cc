@@ -83,6 +83,7 @@ PastValue value_of_cell(std::string_view cell, PageSet* pages, const ValueTerms&
     ShownValue shown(view, pages);
     PastValue value = value_of_record(shown.key(), shown.pages(), terms);
     value.expire_at_ms = view.key_expire_at_ms();
+    value.digest = view.digest();
     return value;
 }
 

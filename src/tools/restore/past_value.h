@@ -24,6 +24,7 @@ struct PastValue {
     std::string bytes = {};
     int64_t expire_at_ms = kNoExpiry;
     uint64_t expired_fields = 0;  // of a hash: since the moment. They are left out
+    uint64_t digest = 0;          // of its cell, if that has a value, which may have expired
 };
 
 struct ValueTerms {

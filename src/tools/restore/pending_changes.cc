@@ -1,8 +1,8 @@
 #include "tools/restore/pending_changes.h"
 
 #include "commands/large_values.h"
-#include "keyspace/cluster_state/transaction_state.h"
 #include "keyspace/workspace/key_changes.h"
+#include "keyspace/workspace/late_changes.h"
 #include "tools/restore/offline_key.h"
 #include "transaction/lock_table.h"
 #include "transaction/step_codec.h"
@@ -11,9 +11,16 @@ namespace torc {
 
 PastValue PendingChanges::OfKey::apply(std::string_view key, const PastValue& earlier,
                                        const ValueTerms& terms) const {
-    OfflineKey copy(key, earlier, time_ms);
-    for (const std::vector<std::string>& words : commands)
-        copy.run(std::vector<std::string_view>(words.begin(), words.end()));
+    OfflineKey copy(key, earlier, time_ms());
+    for (const Change& change : changes) {
+        const bool is_overtaken =
+            change.is_late && (&change != &changes.front() || change.digest != earlier.digest);
+        for (const std::vector<std::string>& command : change.commands) {
+            const std::vector<std::string_view> words(command.begin(), command.end());
+            const CommandSpec* const spec = row_of_change(words);
+            if (!is_overtaken || spec == nullptr || only_inserts(*spec)) copy.run(words);
+        }
+    }
     return copy.value(terms);
 }
 
@@ -28,9 +35,8 @@ bool PendingChanges::add_table(ShardId shard, bool is_linearizable, const PastVa
     const LockTable locks(fields);
     bool is_sound = true;
     for (const AttemptLock& lock : locks.locks()) {
-        // Clients may have written the keys of a lapsed lock, and its changes must not undo that.
-        if (is_linearizable || lock.moves_keys || moment_ms - lock.locked_ms < LapsedLocks::kLapseMs)
-            locks_.emplace(lock.attempt, shard);
+        is_late_[{lock.attempt, shard}] =
+            !is_linearizable && !lock.moves_keys && may_have_lapsed(lock.locked_ms, moment_ms);
         if (const auto record = locks.record_of(lock.attempt)) is_sound &= add_record(lock.attempt, *record);
     }
     return is_sound;
@@ -43,7 +49,8 @@ bool PendingChanges::add_record(const AttemptId& attempt, std::string_view bytes
         const std::optional<DecodedChanges> changes = decode_changes(part.payload, part.keys.size());
         if (!changes) return false;
         for (size_t i = 0; i < part.keys.size(); ++i) {
-            OfKey& key = committed_[{attempt, part.shard}][part.keys[i]] = {changes->time_ms};
+            Change& key = committed_[{attempt, part.shard}][part.keys[i]];
+            key = {changes->time_ms, changes->keys[i].digest};
             for (const std::vector<std::string_view>& words : changes->keys[i].commands)
                 key.commands.emplace_back(words.begin(), words.end());
         }
@@ -53,8 +60,13 @@ bool PendingChanges::add_record(const AttemptId& attempt, std::string_view bytes
 
 PendingChanges::ByCellName PendingChanges::by_cell_name() const {
     ByCellName pending;
-    for (const auto& [lock, keys] : committed_)
-        if (locks_.contains(lock)) pending.insert(keys.begin(), keys.end());
+    for (const auto& [lock, keys] : committed_) {
+        const auto is_late = is_late_.find(lock);
+        if (is_late == is_late_.end()) continue;  // the shard has applied its changes
+        for (const auto& [name, change] : keys)
+            pending[name].changes.emplace_back(change).is_late = is_late->second;
+    }
+    for (auto& [name, key] : pending) std::ranges::sort(key.changes, std::greater(), &Change::time_ms);
     return pending;
 }
 

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <map>
-#include <set>
 
 #include "tools/restore/past_value.h"
 #include "transaction/step.h"
@@ -14,11 +13,19 @@ namespace torc {
 
 class PendingChanges {
   public:
-    struct OfKey {
-        int64_t time_ms = 0;  // at which the transaction ran
+    /// One transaction's changes to one key.
+    struct Change {
+        int64_t time_ms = 0;   // at which the transaction ran
+        uint64_t digest = 0;   // of the cell that it read
+        bool is_late = false;  // its lock may have lapsed (keyspace/workspace/late_changes.h)
         std::vector<std::vector<std::string>> commands = {};
+    };
+    /// A key has several changes if it was locked again after a lapse.
+    struct OfKey {
+        std::vector<Change> changes;  // never empty; the latest first
 
-        /// `earlier` is the key's value at `time_ms`.
+        int64_t time_ms() const { return changes.front().time_ms; }
+        /// `earlier` is the key's value at time_ms().
         PastValue apply(std::string_view key, const PastValue& earlier, const ValueTerms& terms) const;
     };
     using ByCellName = std::map<std::string, OfKey, std::less<>>;
@@ -34,8 +41,8 @@ class PendingChanges {
 
     bool add_record(const AttemptId& attempt, std::string_view bytes);
 
-    std::set<Lock> locks_;
-    std::map<Lock, ByCellName> committed_;
+    std::map<Lock, bool> is_late_;  // has all locks
+    std::map<Lock, std::map<std::string, Change>> committed_;
 };
 
 }  // namespace torc
