@@ -129,6 +129,9 @@ torc_test(NAME process.freeze LABELS process TIMEOUT 200 COMMAND ${freeze_test})
 torc_test(FULL NAME process.freeze_sweep LABELS process TIMEOUT 1200 COMMAND ${freeze_test} --full)
 torc_test(NAME process.pipelined_reads LABELS process TIMEOUT 200 COMMAND ${python} ${here}/failures/pipelined_reads_test.py ${server})
 torc_test(NAME process.rolling_restart LABELS process TIMEOUT 400 COMMAND ${python} ${here}/failures/rolling_restart_test.py ${server})
+set(contended_outage_test ${python} ${here}/failures/contended_outage_test.py ${server})
+torc_test(SERIAL NAME process.contended_outage LABELS process TIMEOUT 200 COMMAND ${contended_outage_test} --rounds 1)
+torc_test(SERIAL FULL NAME process.cluster.contended_outages LABELS process TIMEOUT 600 COMMAND ${contended_outage_test} --rounds 10)
 torc_test(FULL NAME process.busy_node LABELS process TIMEOUT 200 COMMAND ${python} ${here}/failures/busy_node_test.py ${server})
 
 # ---- linearizable: the linearizable level

@@ -38,7 +38,7 @@ void TransactionLayer::on_timer() {
     // Forwarded commands must wait for a lock, and not time out. Steps give up in time by themselves.
     constexpr int64_t kLongWaitMs = 500;
     if (executor_.peers.paused.longest_wait_ms(PauseReason::key_lock, kMaxLockWaitMs) > kLongWaitMs)
-        executor_.peers.cluster.loops.note_backlog();
+        executor_.peers.cluster.loops.note_lock_wait();
 }
 
 void TransactionLayer::stop() {

@@ -325,7 +325,7 @@ bool CommandStream::has_timed_out() {
     }
     if (quiet_ms_ < kLeaderTimeoutMs) return false;
     const int64_t now_ms = shared_.peers.clock.now_ms();
-    const NodeId leader = path_.link == kLoopbackLink ? DeadlineExtensions::kAnyPeer : path_.term.node;
+    const NodeId leader = path_.link == kLoopbackLink ? shared_.peers.cluster.self : path_.term.node;
     return !shared_.peers.cluster.extensions.is_extended(leader, now_ms - (quiet_ms_ - kLeaderTimeoutMs),
                                                          now_ms);
 }
