@@ -98,5 +98,15 @@ TEST_F(WaitsForLocks, DoNotExtendTheDeadlineOfTheWriteThatHoldsTheLock) {
     EXPECT_EQ(read(waiter, 3 * kS), ":1\r\n");
 }
 
+TEST_F(WaitsForLocks, AWriteOfAFencedNodeFailsAtOnce) {
+    const std::string key = keys_of({1, 3, 4}, 1).front();
+    stall_replication_of(1, 100 * kMs);
+    const Connection writer = connect(1);
+    write(writer, {"INCR " + key});
+    cluster_.run_for(50 * kMs);
+    core(1).hear_doubt(core(0).topology()->peer(core(1).self)->incarnation);
+    EXPECT_THAT(read(writer, 500 * kMs), testing::StartsWith("-INDOUBT"));
+}
+
 }  // namespace
 }  // namespace torc

@@ -309,6 +309,8 @@ bool WriteOp::on_tick(int64_t now_ms) {
     if (knows_better || (!answered_ && is_of_older_ring())) restart();
     if (!has_heard_of_newer_ring()) send_again();
     if (!is_of_older_ring()) settle_if_met();  // the lease of a silent replica may have ended
+    // No acknowledgement counts after a fence, and a handover or a lock may be waiting for this write.
+    if (begun_.doubts != peers_.fencing.times_fenced() && !is_met()) give_up();
     if (hedged_ || now_ms - started_ms_ < kSilenceMs) return over();
     // An owner that is still receiving a large write isn't silent, and more copies would slow it down.
     const auto is_receiving = [&](const Target& target) {
