@@ -5,7 +5,7 @@
 name: torc
 
 x-node: &node
-  image: &image torc:0.4.0
+  image: &image torc:0.5.0
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 1m

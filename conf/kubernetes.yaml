@@ -93,7 +93,7 @@ spec:
                   matchLabels: {app: torc}
       containers:
         - name: torc
-          image: torc:0.4.0
+          image: torc:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
