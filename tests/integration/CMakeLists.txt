@@ -191,6 +191,7 @@ torc_test(FULL NAME process.real_sentinel LABELS process TIMEOUT 300 COMMAND ${p
 torc_test(NAME process.first_release LABELS process TIMEOUT 120 COMMAND ${python} ${here}/releases/first_release_test.py ${server})
 torc_test(NAME process.second_release LABELS process TIMEOUT 120 COMMAND ${python} ${here}/releases/second_release_test.py ${server} ${tool})
 torc_test(NAME process.third_release LABELS process TIMEOUT 120 COMMAND ${python} ${here}/releases/third_release_test.py ${server} ${tool})
+torc_test(NAME process.fourth_release LABELS process TIMEOUT 300 COMMAND ${python} ${here}/releases/fourth_release_test.py ${server} ${tool})
 # scripts/build-releases builds the earlier servers.
 foreach(commit 3237240 3a1253d 2e24f33)
   torc_test(FULL NAME process.upgrade_from_${commit} LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/${commit}/torc-server ${server})
@@ -215,7 +216,7 @@ endif()
 set(both ${server} ${tool} ${TORC_EMULATED}/torc-server ${TORC_EMULATED}/torc)
 torc_test(FULL NAME process.arm64_directories LABELS process TIMEOUT 900 COMMAND ${python} ${here}/releases/architectures_test.py ${both} Directories)
 torc_test(FULL NAME process.arm64_cluster LABELS process TIMEOUT 900 COMMAND ${python} ${here}/releases/architectures_test.py ${both} MixedCluster)
-foreach(release second third)
+foreach(release second third fourth)
   torc_test(FULL NAME process.arm64_${release}_release LABELS process TIMEOUT 600 COMMAND ${python} ${here}/releases/${release}_release_test.py ${TORC_EMULATED}/torc-server ${TORC_EMULATED}/torc)
 endforeach()
 

@@ -1,4 +1,5 @@
 """The keys that the second and later releases wrote into tests/data, and the checks that they are whole."""
+import json
 import os
 import pathlib
 import shutil
@@ -62,6 +63,33 @@ def remove_the_extras(client, size):
     client("DEL", f"deleted:{size}")
 
 
+def fill_modules(client, size):
+    client("JSON.SET", f"json:{size}", "$", json.dumps({"members": members(size), "count": 1}))
+    client("BF.MADD", f"bloom:{size}", *members(size)[1:])
+
+
+def change_modules(client, size):
+    client("JSON.NUMINCRBY", f"json:{size}", "$.count", 1)
+    client("BF.ADD", f"bloom:{size}", members(size)[0])
+
+
+def fill_all(client):
+    """Writes what a LaterReleaseCase expects, but for the changes of `change_all`."""
+    for size in SIZES:
+        fill(client, size)
+        fill_modules(client, size)
+    client("FUNCTION", "LOAD", LIBRARY)
+    client("ACL", "SETUSER", "reader", "on", ">password", "~*", "+@read")
+    client("SET", "in", "three")
+    client("MOVE", "in", 3)
+
+
+def change_all(client):
+    for size in SIZES:
+        remove_the_extras(client, size)
+        change_modules(client, size)
+
+
 class ReleaseCase(TextServerCase):
     tool = None  # the test file's main sets it
     kept = None  # the release's folder in DATA
@@ -108,20 +136,49 @@ class ReleaseCase(TextServerCase):
             self.assertEqual(client("GET", "in"), "three")
             client("SELECT", 0)
 
-    def open_write_and_reopen(self, kind, merges=False):
-        shutil.copytree(os.path.join(self.kept, kind), self.data)
-        client = self.start_serving(kind)
-        if merges:
-            self.assertEqual(client("DEBUG", "MERGE-TABLES"), "+OK")
-        self.expect_all(client, kind)
+    def write_and_undo(self, client):
         for size in SIZES:
             self.assertEqual(client("RPUSH", f"list:{size}", "removed"), SIZES[size] + 1)
             self.assertEqual(client("HSET", f"hash:{size}", "removed", 1), 1)
             self.assertEqual(client("SADD", f"set:{size}", "removed"), 1)
             self.assertEqual(client("ZADD", f"zset:{size}", 1, "removed"), 1)
             remove_the_extras(client, size)
+
+    def open_write_and_reopen(self, kind, merges=False):
+        shutil.copytree(os.path.join(self.kept, kind), self.data)
+        client = self.start_serving(kind)
+        if merges:
+            self.assertEqual(client("DEBUG", "MERGE-TABLES"), "+OK")
+        self.expect_all(client, kind)
+        self.write_and_undo(client)
         self.node.kill()
         client = self.start_serving(kind)
         self.expect_all(client, kind)
         self.stop()
         self.run_tool("check", self.data)
+
+
+class LaterReleaseCase(ReleaseCase):
+    """From the third release on, the data has JSON documents and Bloom filters, and there is a backup."""
+
+    def expect_keys(self, client, size):
+        super().expect_keys(client, size)
+        self.assertEqual(json.loads(client("JSON.GET", f"json:{size}")), {"members": members(size), "count": 2})
+        self.assertEqual(client("BF.MEXISTS", f"bloom:{size}", "absent", *members(size)), [0] + [1] * SIZES[size])
+
+    def expect_all(self, client, kind):
+        super().expect_all(client, kind)
+        if kind == "cluster":
+            super().expect_all(client, "alone")  # these releases have databases on a cluster too
+
+    def restore_the_backup(self):
+        backup = shutil.copytree(os.path.join(self.kept, "backup"), os.path.join(self.root, "backup"))
+        self.run_tool("backup", backup, "--verify")
+        client = self.start_serving("alone")
+        self.run_tool("restore", backup, "--to", f"127.0.0.1:{self.node.port}")
+        self.expect_all(client, "alone")
+
+    def kill_and_keep(self, node, folder):
+        node.kill()
+        os.remove(os.path.join(node.directory, "RESERVE"))  # holds disk space and no data
+        shutil.move(node.directory, os.path.join(self.kept, folder))
