@@ -133,6 +133,15 @@ set(contended_outage_test ${python} ${here}/failures/contended_outage_test.py ${
 torc_test(SERIAL NAME process.contended_outage LABELS process TIMEOUT 200 COMMAND ${contended_outage_test} --rounds 1)
 torc_test(SERIAL FULL NAME process.cluster.contended_outages LABELS process TIMEOUT 600 COMMAND ${contended_outage_test} --rounds 10)
 torc_test(FULL NAME process.busy_node LABELS process TIMEOUT 200 COMMAND ${python} ${here}/failures/busy_node_test.py ${server})
+# What a cluster with default settings promises while nodes fail.
+set(renewed_keys ${python} ${here}/failures/renewed_keys_test.py ${server})
+torc_test(NAME process.cluster.renewed_keys LABELS process TIMEOUT 200 COMMAND ${renewed_keys} RenewedKeys.test_frozen)
+torc_test(FULL NAME process.cluster.renewed_keys_more LABELS process TIMEOUT 400 COMMAND ${renewed_keys} RenewedKeys.test_cut_off RenewedKeysWithOneCoordinator)
+set(lone_node ${python} ${here}/failures/lone_node_test.py ${server})
+torc_test(NAME process.cluster.lone_writes LABELS process TIMEOUT 200 COMMAND ${lone_node} LoneNode.test_failed_writes_undo_nothing)
+torc_test(NAME process.cluster.lone_walks LABELS process TIMEOUT 200 COMMAND ${lone_node} LoneCoordinator.test_walks_fail_at_once)
+torc_test(FULL NAME process.cluster.lone_node_more LABELS process TIMEOUT 400 COMMAND ${lone_node} -k LoneCoordinator.test_failed -k LoneNode.test_walks -k declared_down)
+torc_test(NAME process.cluster.split_ring LABELS process TIMEOUT 300 COMMAND ${python} ${here}/failures/split_ring_test.py ${server})
 
 # ---- linearizable: the linearizable level
 torc_test(NAME process.verify LABELS process TIMEOUT 240 COMMAND ${python} ${here}/linearizable/verify_test.py ${server} ${tool})

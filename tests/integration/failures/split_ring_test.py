@@ -1,0 +1,88 @@
+"""Five nodes are split into two and three. Only the side with most of a key's replicas gives out its lock or its next
+id. Both sides take SET and the additions that merge. Needs root, for network namespaces.
+
+    split_ring_test.py path/to/torc-server [unittest arguments]
+"""
+from default_case import PATIENCE, DefaultCase, ask_at_once, ask_until_served, is_error, main, report, run_all
+from harness.wait import wait_for
+
+LOCKS = [f"lock:{number}" for number in range(100)]
+IDS = [f"id:{number}" for number in range(100)]
+KEYS_EACH = 20
+# For each type: the command that adds an element to a key, and the one that lists the key's elements.
+ADDITIONS = {
+    "hash": (lambda key, element: ("HSET", key, element, 1), lambda key: ("HKEYS", key)),
+    "list": (lambda key, element: ("RPUSH", key, element), lambda key: ("LRANGE", key, 0, -1)),
+    "set": (lambda key, element: ("SADD", key, element), lambda key: ("SMEMBERS", key)),
+    "zset": (lambda key, element: ("ZADD", key, 1, element), lambda key: ("ZRANGE", key, 0, -1)),
+}
+COLLECTIONS = {f"{kind}:{number}": ADDITIONS[kind] for kind in ADDITIONS for number in range(KEYS_EACH)}
+
+
+def strings_of(name):
+    return [f"string:{name}:{number}" for number in range(KEYS_EACH)]
+
+
+def blind_writes(name):
+    additions = [add(key, name) for key, (add, _) in COLLECTIONS.items()]
+    return additions + [("SET", key, name) for key in strings_of(name)]
+
+
+class SplitRing(DefaultCase):
+    def compete(self, keys, command_of):
+        """Asks both sides for each key until one of them answers. Returns each key's replies by node."""
+        given = {key: {} for key in keys}
+
+        def all_are_answered():
+            asked = [(node, key) for key in keys if not given[key] for node in self.sides]
+            for (node, key), reply in zip(asked, ask_at_once([(node, command_of(key, node)) for node, key in asked])):
+                if not is_error(reply):
+                    given[key][node] = reply
+            return all(given.values())
+
+        wait_for(lambda: f"some side serves {[key for key in keys if not given[key]]}", all_are_answered, PATIENCE)
+        return given
+
+    def unmerged(self, node):
+        """Returns the keys that lack a write of either side."""
+        names = ["before", *(side.name for side in self.sides)]
+        lists = ask_until_served(node, [read(key) for key, (_, read) in COLLECTIONS.items()])
+        keys = [key for key, elements in zip(COLLECTIONS, lists) if set(map(bytes.decode, elements)) != set(names)]
+        for name in names:
+            values = ask_until_served(node, [("GET", key) for key in strings_of(name)])
+            keys += [key for key, value in zip(strings_of(name), values) if value != name.encode()]
+        return keys
+
+    def expect_kept(self, locks, ids):
+        node = self.sides[0]
+        owners = {key: owner.name.encode() for key in LOCKS for owner, reply in locks[key].items() if reply == b"OK"}
+        self.assertGreater(len(owners), len(LOCKS) * 0.9)  # a write in doubt may have taken the others
+        self.assertEqual(dict(zip(owners, ask_until_served(node, [("GET", key) for key in owners]))), owners)
+        for key, number in zip(IDS, ask_until_served(node, [("INCR", key) for key in IDS])):
+            self.assertGreater(number, max(ids[key].values()), key)
+
+    def test_nothing_is_given_twice_and_additions_merge(self):
+        nodes = self.form_apart(5)
+        self.sides = nodes[0], nodes[2]
+        run_all(nodes[0], [("INCR", key) for key in IDS] + blind_writes("before"))
+        self.cut_and_wait(*nodes[:2])
+        locks = self.compete(LOCKS, lambda key, node: ("SET", key, node.name, "NX"))
+        ids = self.compete(IDS, lambda key, _: ("INCR", key))
+        locks_twice = sum(list(replies.values()).count(b"OK") > 1 for replies in locks.values())
+        ids_twice = sum(len(set(replies.values())) < len(replies) for replies in ids.values())
+        report(f"{locks_twice} of {len(LOCKS)} locks and {ids_twice} of {len(IDS)} ids are given on both sides")
+        for node in self.sides:
+            served = ask_until_served(node, blind_writes(node.name))
+            report(f"{node.name} took all {len(served)} SETs and additions")
+        self.network.heal()
+        self.wait_until_merged()
+        wait_for(lambda: f"the writes merge in {self.unmerged(nodes[-1])}", lambda: not self.unmerged(nodes[-1]),
+                 PATIENCE, pause=1)
+        report("the SETs and additions of both sides are merged")
+        self.assertEqual((locks_twice, ids_twice), (0, 0), "locks and ids are given twice")
+        self.expect_kept(locks, ids)
+        self.expect_service()
+
+
+if __name__ == "__main__":
+    main()
