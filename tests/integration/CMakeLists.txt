@@ -142,6 +142,13 @@ torc_test(NAME process.cluster.lone_writes LABELS process TIMEOUT 200 COMMAND ${
 torc_test(NAME process.cluster.lone_walks LABELS process TIMEOUT 200 COMMAND ${lone_node} LoneCoordinator.test_walks_fail_at_once)
 torc_test(FULL NAME process.cluster.lone_node_more LABELS process TIMEOUT 400 COMMAND ${lone_node} -k LoneCoordinator.test_failed -k LoneNode.test_walks -k declared_down)
 torc_test(NAME process.cluster.split_ring LABELS process TIMEOUT 300 COMMAND ${python} ${here}/failures/split_ring_test.py ${server})
+set(pause_test ${python} ${here}/failures/pause_test.py ${server})
+torc_test(SERIAL NAME process.cluster.pause LABELS process TIMEOUT 300 COMMAND ${pause_test} Pause)
+torc_test(SERIAL FULL NAME process.cluster.pause_more LABELS process TIMEOUT 300 COMMAND ${pause_test} PauseOfTheOneCoordinator)
+torc_test(SERIAL NAME process.cluster.dead_coordinator LABELS process TIMEOUT 200 COMMAND ${python} ${here}/failures/dead_coordinator_test.py ${server})
+set(full_disks ${python} ${here}/failures/full_disks_test.py ${server})
+torc_test(NAME process.cluster.full_disks LABELS process TIMEOUT 300 COMMAND ${full_disks} -k of_one_size)
+torc_test(FULL NAME process.cluster.full_disks_more LABELS process TIMEOUT 300 COMMAND ${full_disks} -k one_after_another)
 
 # ---- linearizable: the linearizable level
 torc_test(NAME process.verify LABELS process TIMEOUT 240 COMMAND ${python} ${here}/linearizable/verify_test.py ${server} ${tool})
