@@ -92,9 +92,8 @@ Result<void> SimCluster::start(unsigned index) {
                                            "--tombstone-horizon",
                                            std::to_string(options_.horizon_seconds),
                                            "--datacenter",
-                                           fmt::format("dc{}", machine.datacenter),
-                                           "--sloppy-quorum",
-                                           options_.sloppy_quorum ? "yes" : "no"};
+                                           fmt::format("dc{}", machine.datacenter)};
+    if (!options_.sloppy_quorum) directives.insert(directives.end(), {"--sloppy-quorum", "no"});
     if (!machine.seeds.empty()) {
         std::string seeds;
         for (const std::string& seed : machine.seeds) seeds += (seeds.empty() ? "" : ",") + seed;

@@ -49,7 +49,7 @@ class SimCluster {
         int64_t horizon_seconds = 86400;  // of tombstones
         bool verbose = false;
         unsigned datacenters = 1;
-        bool sloppy_quorum = true;
+        bool sloppy_quorum = true;  // the server's default; false: `no`
         bool evicts = false;        // what expires, when there's a maxmemory
         bool fewer_copies = false;  // of counters and of what is written once: two for each datacenter
         unsigned anti_entropy_seconds = 4;
