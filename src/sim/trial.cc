@@ -79,7 +79,7 @@ class Trial {
           rng_(options.seed * 7919),
           extras_(options),
           always_sync_(rng_.one_in(2)),
-          only_deaths_(options.faults && rng_.one_in(4)),
+          only_deaths_(options.faults && rng_.one_in(4) && options.nodes <= 3),
           short_horizon_(rng_.one_in(3) && !extras_.early_reaping),
           cluster_({options.seed, always_sync_, short_horizon_ ? 3 : 86400, options.verbose,
                     extras_.datacenters, extras_.sloppy_quorum, extras_.little_memory, extras_.fewer_copies, 4,
@@ -154,8 +154,8 @@ class Trial {
     }
 
     bool form() {
-        const unsigned machines =
-            3 + (options_.faults && !only_deaths_ ? static_cast<unsigned>(rng_.below(3)) : 0);
+        const unsigned drawn = 3 + (options_.faults && !only_deaths_ ? static_cast<unsigned>(rng_.below(3)) : 0);
+        const unsigned machines = options_.nodes != 0 ? options_.nodes : drawn;
         for (unsigned i = 0; i < machines; ++i) {
             const unsigned at = cluster_.add_machine();
             if (i != 0)

@@ -21,6 +21,7 @@ inline constexpr auto kExpectedErrors = std::to_array<std::string_view>(
 struct TrialOptions {
     uint64_t seed = 1;
     unsigned seconds = 20;  // simulated, of work and faults
+    unsigned nodes = 0;     // at the start, 3 to 5; 0: the seed chooses. Only for run_trial()
     bool verbose = false;
     bool faults = true;
     bool plain = false;  // without the later faults and keys (docs/internals/simulator.md)

@@ -5,6 +5,7 @@
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
 //   vopr --commit-seeds N ...                   as --seeds, with N seeds that the build's commit chooses
+//   ... --nodes N                               starts with N machines, 3 to 5
 //   ... --linearizable | --strict [--sharded]   checks histories for linearizability, at that level
 //   ... --linearizable --transactions           the same with cross-shard transactions
 //   ... --mutant NAME                           in builds with TORC_MUTANTS: with a planted fault
@@ -104,6 +105,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     line.flag("--first", arguments.stop_at_first);
     line.flag("--log", arguments.log);
     line.option("--jobs", number_into(arguments.jobs));
+    line.option("--nodes", number_into(arguments.trial.nodes));
     unsigned seconds = UINT_MAX;
     line.option("--seconds", number_into(seconds));
     line.option("--for", number_into(arguments.most_seconds));
@@ -135,6 +137,8 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     if (arguments.level && (arguments.trial.plain || arguments.trial.early_reaping)) return false;
     if (arguments.level ? arguments.attacks_leases : arguments.trial.sharded) return false;
     if (arguments.trial.transactions && arguments.level != CheckedLevel::linearizable) return false;
+    if (const unsigned nodes = arguments.trial.nodes; nodes != 0)
+        if (nodes < 3 || nodes > 5 || arguments.level || arguments.attacks_leases) return false;
     return arguments.jobs >= 1 && arguments.first <= arguments.last;
 }
 
@@ -146,7 +150,8 @@ void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<
     const TrialOptions& options = arguments.trial;
     std::string text = fmt::format("seed {} FAILED\n", seed);
     for (size_t i = 0; i < wrong.size() && i < 20; ++i) text += "  " + wrong[i] + "\n";
-    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{}{}{} --verbose\n", seed, options.seconds,
+    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{}{}{}{} --verbose\n", seed, options.seconds,
+                        options.nodes == 0 ? "" : fmt::format(" --nodes {}", options.nodes),
                         arguments.attacks_leases                   ? " --leases"
                         : !arguments.level                         ? ""
                         : arguments.level == CheckedLevel::strict ? " --strict"
@@ -246,8 +251,8 @@ int run(int argc, char** argv) {
         fmt::print(stderr,
                    "usage: vopr --seed N | --seeds A..B | --commit-seeds N [--jobs J] [--seconds S] [--for S]\n"
                    "            [--verbose] [--log] [--no-faults] [--no-finale]\n"
-                   "            [--plain] [--early-reaping] [--stalls], or --linearizable | --strict [--sharded], or --leases,\n"
-                   "            or --linearizable --transactions\n");
+                   "            [--nodes 3..5] [--plain] [--early-reaping] [--stalls], or --leases,\n"
+                   "            or --linearizable | --strict [--sharded], or --linearizable --transactions\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);

@@ -66,6 +66,13 @@ TEST(Trial, PlainSeedsHaveNoKeysThatAreWrittenOnce) {
     EXPECT_TRUE(has_them(full));
 }
 
+TEST(Trial, StartsWithTheNumberOfNodesThatIsAskedFor) {
+    set_log_level(LogLevel::nothing);
+    const TrialReport report = run_trial({.seed = 5, .seconds = 1, .nodes = 5, .faults = false, .plain = true});
+    EXPECT_EQ(judged(report), "");
+    EXPECT_EQ(std::ranges::count_if(report.log, [](const std::string& line) { return line.contains(" starts: "); }), 5);
+}
+
 TEST(Trial, OneSeedIsOneHistoryWithEachCommonFault) {
     set_log_level(LogLevel::nothing);
     const TrialReport first = run_trial({.seed = 9, .seconds = 2}),
