@@ -56,6 +56,8 @@ class OwnCopy {
         lines = {type, "expiry " + ask({"PEXPIRETIME", key}).text};
         if (type == "string") lines.push_back(ask({"GET", key}).text);
         if (type == "stream") lines.push_back(flat(ask({"XINFO", "STREAM", key, "FULL", "COUNT", "0"})));
+        if (type == "ReJSON-RL") lines.push_back(ask({"JSON.GET", key}).text);
+        if (type == "MBbloom--") read_filter(key);
         if (reads_by_type().contains(type)) read_elements(key, reads_by_type().at(type));
     }
 
@@ -69,6 +71,11 @@ class OwnCopy {
         if (!Workload::ask(cluster_, machine_, words, reply) || reply.kind == '-')
             fault = fmt::format("{}: {}", words[3], reply.text);
         return reply;
+    }
+
+    void read_filter(const std::string& key) {
+        lines.push_back(flat(ask({"BF.INFO", key})));
+        lines.push_back(ask({"DUMP", key}).text);
     }
 
     void read_elements(const std::string& key, const Reads& reads) {

@@ -45,9 +45,9 @@ constexpr std::string_view kOfHashes[] = {"HSET K + E V",
 constexpr std::string_view kOfSets[] = {"SADD K + E", "SADD K + P",  "SADD K V",          "SREM K + E",
                                         "SPOP K N",   "SMOVE K O E", "SUNIONSTORE O K X", "SMEMBERS K"};
 constexpr std::string_view kOfSortedSets[] = {
-    "ZADD K + I E",     "ZADD K GT + P E",        "ZADD K I V",          "ZINCRBY K I E",
-    "ZINCRBY K 0.1 e1", "ZADD K inf E",           "ZREM K E E E",        "ZPOPMIN K N",
-    "BZPOPMAX K 0.05",  "ZREMRANGEBYSCORE K I I", "ZUNIONSTORE O 2 K X", "ZRANGE K 0 N"};
+    "ZADD K + I E",        "ZADD K GT + P E", "ZADD K I V",    "ZINCRBY K I E",   "ZINCRBY K 0.1 e1",
+    "ZADD K inf E",        "ZREM K E E E",    "ZPOPMIN K N",   "BZPOPMAX K 0.05", "ZREMRANGEBYSCORE K I I",
+    "ZUNIONSTORE O 2 K X", "ZRANGE K 0 N",    "GEOADD K I I E"};
 constexpr std::string_view kOfStreams[] = {
     "XADD K * + E V",
     "XADD K * E N",
@@ -66,13 +66,36 @@ constexpr std::string_view kOfStreams[] = {
 constexpr std::string_view kOfStrings[] = {
     "APPEND K V", "SETRANGE K P V", "SETBIT K P 1", "BITFIELD K INCRBY u16 P I",
     "INCRBY K I", "DEL K",          "PFADD K + E",  "GETRANGE K P -1"};
+constexpr std::string_view kOfDocuments[] = {R"(JSON.SET K $ {"n":0,"text":"","list":[],"map":{}})",
+                                             R"(JSON.SET K $ {"n":1,"text":"a","list":[1],"map":{}} NX)",
+                                             "JSON.SET K M J",
+                                             "JSON.SET K M J",
+                                             "JSON.MSET K M J O M N",
+                                             R"(JSON.MERGE K $.map {"e1":null,"e2":[2]})",
+                                             "JSON.DEL K M",
+                                             "JSON.NUMINCRBY K $.n I",
+                                             "JSON.STRAPPEND K $.text J",
+                                             "JSON.ARRAPPEND K $.list + J",
+                                             "JSON.ARRPOP K $.list I",
+                                             "JSON.ARRTRIM K $.list N 40",
+                                             "JSON.GET K M"};
+constexpr std::string_view kOfBloomFilters[] = {"BF.ADD K V",
+                                                "BF.ADD K E",
+                                                "BF.MADD K + E",
+                                                "BF.RESERVE K 0.01 20",
+                                                "BF.RESERVE K 0.001 5000 NONSCALING",
+                                                "BF.INSERT K CAPACITY 10 EXPANSION 4 ITEMS + P",
+                                                "BF.MEXISTS K + E",
+                                                "BF.CARD K"};
 
 struct Family {
     std::string_view type;
     Patterns patterns;
 };
-constexpr Family kFamilies[] = {{"list", kOfLists},      {"hash", kOfHashes},    {"set", kOfSets},
-                                {"zset", kOfSortedSets}, {"stream", kOfStreams}, {"string", kOfStrings}};
+constexpr Family kFamilies[] = {
+    {"list", kOfLists},          {"hash", kOfHashes},           {"set", kOfSets},
+    {"zset", kOfSortedSets},     {"stream", kOfStreams},        {"string", kOfStrings},
+    {"ReJSON-RL", kOfDocuments}, {"MBbloom--", kOfBloomFilters}};
 
 /// The script's arguments are commands, each behind the number of its words.
 constexpr std::string_view kSeveralCommands =
@@ -100,6 +123,10 @@ std::string MixedCommands::fill(std::string_view word) {
             return fmt::format("g{}", rng_.below(2));
         case 'V':
             return fmt::format("{:.<{}}", rng_.below(1000), 1 + rng_.below(rng_.one_in(40) ? 3000 : 30));
+        case 'J':  // a JSON string
+            return fmt::format("\"{}\"", fill("V"));
+        case 'M':  // the path of a member in a JSON document
+            return "$.map." + fill("E");
         case 'N':
             return std::to_string(rng_.below(6));
         case 'I':
