@@ -182,6 +182,7 @@ if(TARGET vopr)
   torc_seeds(0 1000 seeds)
   torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr ${seeds} --for 30 --jobs 1)
   torc_test(NAME vopr.linearizable LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --linearizable ${seeds} --for 20)
+  torc_test(NAME vopr.transactions LABELS sim TIMEOUT 900 COMMAND vopr --transactions ${seeds} --for 10)
   torc_test(NAME vopr.leases LABELS sim TIMEOUT 900 COMMAND vopr --leases ${seeds} --for 10)
   # A node is drained while a partition holds up its quorum reads.
   torc_test(NAME vopr.read_across_drain LABELS sim COMMAND vopr --leases --seed 1642593447)

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "control/control_plane.h"
 #include "node/local/core/node_core.h"
 #include "sim/availability_check.h"
 #include "sim/cluster_probes.h"
+#include "sim/leaderless_transactions.h"
 #include "sim/nemesis.h"
 #include "sim/single_faults.h"
 #include "sim/staged_faults.h"
@@ -29,10 +31,12 @@ constexpr std::string_view kFaultMixNames[] = {"one fault at a time", "staged fa
 
 /// The configuration of a seed.
 struct Setup {
-    Setup(const TrialOptions& options, Rng& rng) {
+    Setup(const TrialOptions& options, CheckedLevel level, Rng& rng) {
         mix = options.seed % 5 == 0   ? FaultMix::single
               : options.seed % 5 == 1 ? FaultMix::staged
                                       : FaultMix::overlapping;
+        // The staged faults aim at leaders.
+        if (level == CheckedLevel::quorum && mix == FaultMix::staged) mix = FaultMix::single;
         const bool has_nemesis = mix == FaultMix::overlapping;
         is_sharded = options.sharded || options.seed % 16 == 2;  // 1,024 groups take ten times the CPU
         machines = rng.one_in(3) ? 5 : 3;
@@ -54,6 +58,7 @@ struct Setup {
         is_sharded = regroups = false;
         colocates = options.seed % 2 == 1;
         switches_level = options.seed / 10 % 8 != 0;  // growing takes as much CPU as all the faults
+        if (level == CheckedLevel::quorum) switches_level = has_leases = false;
     }
 
     SimCluster::Options cluster_options(const TrialOptions& options, CheckedLevel level) const {
@@ -73,9 +78,17 @@ struct Setup {
             result.directives.insert(result.directives.end(), {"--linearizable-read-leases", "yes"});
         if (level == CheckedLevel::strict)
             result.directives.insert(result.directives.end(), {"--key-policy", kPrefix, "strict=yes"});
-        else if (!switches_level)
+        else if (level == CheckedLevel::linearizable && !switches_level)
             result.founder_directives = {"--cluster-linearizable", "yes"};
         return result;
+    }
+
+    verify::KeyRotation::Options rotation_options(CheckedLevel level) const {
+        const verify::KeyRotation::Options result{.prefix = kPrefix,
+                                                  .hash_tags = is_sharded,
+                                                  .is_sharded = has_transactions,
+                                                  .operations_per_set = 60};
+        return level == CheckedLevel::quorum ? for_leaderless_keys(result) : result;
     }
 
     std::string describe() const {
@@ -108,13 +121,9 @@ class LinearizableTrial {
         : options_(options),
           level_(level),
           rng_(options.seed * 6151 + 11),
-          setup_(options, rng_),
+          setup_(options, level, rng_),
           cluster_(setup_.cluster_options(options, level)),
-          rotation_({.prefix = kPrefix,
-                     .hash_tags = setup_.is_sharded,
-                     .is_sharded = setup_.has_transactions,
-                     .operations_per_set = 60},
-                    rng_.next()),
+          rotation_(setup_.rotation_options(level), rng_.next()),
           clients_(cluster_, rotation_, rng_.next(),
                    [this](const auto& operation) { on_operation(operation); }),
           nemesis_(cluster_, calm_,
@@ -135,7 +144,7 @@ class LinearizableTrial {
         cluster_.say(setup_.describe());
         if (form()) {
             work();
-            if (recover() && level_ == CheckedLevel::linearizable) check_replicas();
+            if (recover() && level_ != CheckedLevel::strict) check_replicas();
             read_and_delete_keys();
         }
         return make_report();
@@ -162,6 +171,7 @@ class LinearizableTrial {
         nemesis_.tend();
         single_faults_.step(strike && has_faults(FaultMix::single));
         staged_faults_.step(strike && has_faults(FaultMix::staged));
+        note_health();
         const int64_t until_us = cluster_.events.now_us() + kFaultTickUs;
         if (const auto& fault = single_faults_.current()) {
             availability_.excuse(fault->machine, until_us);
@@ -170,6 +180,23 @@ class LinearizableTrial {
                    (has_faults(FaultMix::overlapping) && sees_full_disk())) {
             for (unsigned i = 0; i < cluster_.size(); ++i) availability_.excuse(i, until_us);
         }
+    }
+
+    const FaultCounts& fault_counts() const {
+        return setup_.mix == FaultMix::single   ? single_faults_.counts()
+               : setup_.mix == FaultMix::staged ? staged_faults_.counts()
+                                                : nemesis_.counts();
+    }
+
+    /// A healthy period begins when the cluster is quiet, and ends with the next fault. It outlasts an
+    /// operator's changes.
+    void note_health() {
+        const int64_t now_us = cluster_.events.now_us();
+        const bool is_healthy = !healthy_.empty() && healthy_.back().until_us == SimPeriod::kForever;
+        const bool has_struck = std::exchange(faults_seen_, fault_counts()) != fault_counts();
+        if (is_healthy && has_struck) healthy_.back().until_us = now_us;
+        if (!is_healthy && !has_struck && calm_ != 0 && !single_faults_.current())
+            healthy_.push_back({now_us});
     }
 
     /// A node notices that its disk has room again only at its next maintenance step, up to 200 ms later.
@@ -268,7 +295,8 @@ class LinearizableTrial {
     void work() {
         clients_.start(kClients);
         for (int i = 0; i < 3; ++i) tick();
-        if (setup_.has_transactions && !setup_.switches_level) shard_ring();
+        if (setup_.has_transactions && level_ == CheckedLevel::linearizable && !setup_.switches_level)
+            shard_ring();
         const bool has_nemesis = has_faults(FaultMix::overlapping);
         for (int64_t us = 0; us < options_.seconds * kSecond; us += kFaultTickUs) {
             if (setup_.colocates && (us == 0 || rng_.one_in(8))) change_colocation();
@@ -325,7 +353,8 @@ class LinearizableTrial {
     }
 
     void read_and_delete_keys() {
-        rotation_.wind_down(cluster_.events.now_us());
+        healed_us_ = cluster_.events.now_us();
+        rotation_.wind_down(healed_us_);
         clients_.set_paused(false);
         clients_.hurry();
         if (wrong_.empty())
@@ -337,12 +366,24 @@ class LinearizableTrial {
         rotation_.abandon();
     }
 
+    void check_order(const verify::KeyHistory& history) {
+        verify::HistoryVerdict verdict = verify::check_linearizable(history);
+        if (options_.verbose && verdict.verdict != verify::Verdict::linearizable) print_history(history);
+        tally_.count(std::move(verdict));
+    }
+
+    void check_leaderless(const verify::KeyHistory& history) {
+        if (const verify::KeyHistory part = healthy_part(history, healthy_); !part.operations().empty())
+            check_order(part);
+        std::string why = lost_transaction(history, healed_us_);
+        if (why.empty()) return;
+        if (options_.verbose) print_history(history);
+        wrong_.push_back(std::move(why));
+    }
+
     TrialReport make_report() {
-        for (const verify::KeyHistory& history : rotation_.take_finished()) {
-            verify::HistoryVerdict verdict = verify::check_linearizable(history);
-            if (options_.verbose && verdict.verdict != verify::Verdict::linearizable) print_history(history);
-            tally_.count(std::move(verdict));
-        }
+        for (const verify::KeyHistory& history : rotation_.take_finished())
+            level_ == CheckedLevel::quorum ? check_leaderless(history) : check_order(history);
         TrialReport report;
         report.wrong = tally_.explanations;
         report.wrong.insert(report.wrong.end(), wrong_.begin(), wrong_.end());
@@ -374,9 +415,7 @@ class LinearizableTrial {
             report.errors[i] = tally_.errors[std::string(kExpectedErrors[i])];
         report.longest_pauses_us = {availability_.longest_pause_us(false),
                                     availability_.longest_pause_us(true)};
-        report.faults = setup_.mix == FaultMix::single   ? single_faults_.counts()
-                        : setup_.mix == FaultMix::staged ? staged_faults_.counts()
-                                                         : nemesis_.counts();
+        report.faults = fault_counts();
         report.events = cluster_.events.count();
         report.frames = cluster_.net.frames();
         report.simulated_us = cluster_.events.now_us();
@@ -395,6 +434,9 @@ class LinearizableTrial {
     StagedFaults staged_faults_;
     AvailabilityCheck availability_;
     verify::VerifyTally tally_;
+    std::vector<SimPeriod> healthy_;
+    FaultCounts faults_seen_{};
+    int64_t healed_us_ = SimPeriod::kForever;
     std::vector<std::string> wrong_;
 };
 

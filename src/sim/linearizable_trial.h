@@ -12,6 +12,7 @@ namespace torc {
 enum class CheckedLevel : uint8_t {
     linearizable,
     strict,  // leaderless with strict=yes, which must fail. Only the histories are checked
+    quorum,  // leaderless with default settings; needs TrialOptions::transactions (leaderless_transactions.h)
 };
 
 /// The default for TrialOptions::seconds.

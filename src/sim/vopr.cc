@@ -8,6 +8,7 @@
 //   ... --nodes N                               starts with N machines, 3 to 5
 //   ... --linearizable | --strict [--sharded]   checks histories for linearizability, at that level
 //   ... --linearizable --transactions           the same with cross-shard transactions
+//   ... --transactions                          cross-shard transactions on leaderless keys
 //   ... --mutant NAME                           in builds with TORC_MUTANTS: with a planted fault
 //
 // Exit code 0: every seed was good. A seed that wasn't is printed with the line that replays it.
@@ -132,11 +133,12 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     });
 #endif
     if (!line.parse(std::vector<std::string>(argv + 1, argv + argc), 0)) return false;
+    if (arguments.trial.transactions && !arguments.level) arguments.level = CheckedLevel::quorum;
     if (arguments.level) arguments.trial.seconds = kLinearizableTrialSeconds;
     if (seconds != UINT_MAX) arguments.trial.seconds = seconds;
     if (arguments.level && (arguments.trial.plain || arguments.trial.early_reaping)) return false;
     if (arguments.level ? arguments.attacks_leases : arguments.trial.sharded) return false;
-    if (arguments.trial.transactions && arguments.level != CheckedLevel::linearizable) return false;
+    if (arguments.trial.transactions && arguments.level == CheckedLevel::strict) return false;
     if (const unsigned nodes = arguments.trial.nodes; nodes != 0)
         if (nodes < 3 || nodes > 5 || arguments.level || arguments.attacks_leases) return false;
     return arguments.jobs >= 1 && arguments.first <= arguments.last;
@@ -154,6 +156,7 @@ void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<
                         options.nodes == 0 ? "" : fmt::format(" --nodes {}", options.nodes),
                         arguments.attacks_leases                   ? " --leases"
                         : !arguments.level                         ? ""
+                        : arguments.level == CheckedLevel::quorum ? ""
                         : arguments.level == CheckedLevel::strict ? " --strict"
                                                                    : " --linearizable",
                         options.transactions ? " --transactions" : options.sharded ? " --sharded" : "",
@@ -230,7 +233,7 @@ void print_faults(const Totals& totals) {
     fmt::print("faults per seed{}\n", text);
 }
 
-void print_checked_histories(const Totals& totals) {
+void print_checked_histories(const Totals& totals, CheckedLevel level) {
     uint64_t faults = 0;
     for (const auto& count : totals.faults) faults += count;
     fmt::print("{} faults; {} operations acknowledged, {} refused, {} with an unknown outcome\n", faults,
@@ -239,8 +242,9 @@ void print_checked_histories(const Totals& totals) {
     for (size_t i = 0; i < kExpectedErrors.size(); ++i)
         if (totals.errors[i] != 0) errors.push_back(fmt::format("{} {}", kExpectedErrors[i], totals.errors[i].load()));
     if (!errors.empty()) fmt::print("errors: {}\n", fmt::join(errors, ", "));
-    fmt::print("longest pause at a healthy node: {} ms after a kill or stop, {} ms after a silent fault\n",
-               totals.longest_pauses_us[0] / 1000, totals.longest_pauses_us[1] / 1000);
+    if (level != CheckedLevel::quorum)
+        fmt::print("longest pause at a healthy node: {} ms after a kill or stop, {} ms after a silent fault\n",
+                   totals.longest_pauses_us[0] / 1000, totals.longest_pauses_us[1] / 1000);
     fmt::print("{} histories: {} violations, {} undecided\n", totals.histories.load(), totals.violations.load(),
                totals.undecided.load());
 }
@@ -252,7 +256,7 @@ int run(int argc, char** argv) {
                    "usage: vopr --seed N | --seeds A..B | --commit-seeds N [--jobs J] [--seconds S] [--for S]\n"
                    "            [--verbose] [--log] [--no-faults] [--no-finale]\n"
                    "            [--nodes 3..5] [--plain] [--early-reaping] [--stalls], or --leases,\n"
-                   "            or --linearizable | --strict [--sharded], or --linearizable --transactions\n");
+                   "            or --linearizable | --strict [--sharded], or [--linearizable] --transactions\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);
@@ -275,7 +279,7 @@ int run(int argc, char** argv) {
         }
     }
     if (totals.played > 1 || arguments.trial.verbose) print_faults(totals);
-    if (arguments.level) print_checked_histories(totals);
+    if (arguments.level) print_checked_histories(totals, *arguments.level);
     if (arguments.attacks_leases) fmt::print("{} reads were served by leases\n", totals.acknowledged.load());
     if (arguments.first != arguments.last)
         fmt::print("{}seeds {} to {}: {}, {:.1f} s\n",

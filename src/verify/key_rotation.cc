@@ -33,7 +33,7 @@ bool found_nothing(const RecordedOperation& read) {
 }  // namespace
 
 KeyRotation::KeyRotation(Options options, uint64_t seed)
-    : options_(std::move(options)), rng_(seed), active_(all_models().size() * options_.sets_per_model) {}
+    : options_(std::move(options)), rng_(seed), active_(options_.models.size() * options_.sets_per_model) {}
 
 KeyAssignment KeyRotation::assign(int64_t now_us) {
     const bool only_closes = is_winding_down_ || closing_.size() >= 2 * options_.max_resting;
@@ -62,7 +62,7 @@ KeyAssignment KeyRotation::assign_work(int64_t now_us) {
     // Clients often follow each other to the same keys, so that their requests overlap.
     if (rng_.one_in(2)) last_place_ = rng_.below(active_.size());
     std::shared_ptr<KeysInUse>& keys = active_[last_place_];
-    const DataModel& model = *all_models()[last_place_ % all_models().size()];
+    const DataModel& model = *options_.models[last_place_ % options_.models.size()];
     if (keys != nullptr && is_worn_out(keys->history)) retire(keys, now_us);
     std::vector<ClientRequest> requests;
     if (keys == nullptr) {
@@ -84,10 +84,13 @@ KeyAssignment KeyRotation::assign_work(int64_t now_us) {
 }
 
 const RequestKind& KeyRotation::choose_kind(const DataModel& model) {
+    const auto weight_of = [this](const RequestKind& kind) {
+        return std::ranges::count(options_.skipped_kinds, kind.name) == 0 ? kind.weight : 0;
+    };
     uint64_t total = 0;
-    for (const RequestKind& kind : model.kinds) total += kind.weight;
+    for (const RequestKind& kind : model.kinds) total += weight_of(kind);
     auto kind = model.kinds.begin();
-    for (uint64_t dice = rng_.below(total); dice >= kind->weight; ++kind) dice -= kind->weight;
+    for (uint64_t dice = rng_.below(total); dice >= weight_of(*kind); ++kind) dice -= weight_of(*kind);
     return *kind;
 }
 

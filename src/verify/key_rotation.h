@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/random/rng.h"
@@ -51,6 +52,8 @@ class KeyRotation {
         int64_t rest_us = 3'000'000;
         /// Beyond this number, retired sets get no rest. At twice this number, no new work is assigned.
         size_t max_resting = 1000;
+        std::vector<const DataModel*> models = {all_models().begin(), all_models().end()};
+        std::vector<std::string_view> skipped_kinds = {};  // the names of requests that are never chosen
     };
     KeyRotation(Options options, uint64_t seed);
 
