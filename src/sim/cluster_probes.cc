@@ -21,13 +21,6 @@ namespace {
 constexpr int64_t kProbeWaitUs = 15 * kSecond;
 constexpr size_t kProbeKeys = 128;
 
-std::vector<unsigned> running_machines(SimCluster& cluster) {
-    std::vector<unsigned> running;
-    for (unsigned i = 0; i < cluster.size(); ++i)
-        if (cluster.machine(i).process != nullptr && !cluster.machine(i).gone) running.push_back(i);
-    return running;
-}
-
 /// Returns a reply for each command. An error stands in for a reply that didn't come.
 std::vector<ReplyTree> ask_in_pipeline(SimCluster& cluster, unsigned machine,
                                        const std::vector<verify::CommandWords>& commands) {
@@ -80,6 +73,13 @@ ShardSums recounted_sums(Store& store, ShardId shard) {
 }
 
 }  // namespace
+
+std::vector<unsigned> running_machines(SimCluster& cluster) {
+    std::vector<unsigned> running;
+    for (unsigned i = 0; i < cluster.size(); ++i)
+        if (cluster.machine(i).process != nullptr && !cluster.machine(i).gone) running.push_back(i);
+    return running;
+}
 
 std::string miscounted_shards(SimCluster& cluster) {
     for (const unsigned index : running_machines(cluster)) {

@@ -10,6 +10,9 @@
 
 namespace torc {
 
+/// Returns the machines that have a process and have not left for good. They may be frozen.
+std::vector<unsigned> running_machines(SimCluster& cluster);
+
 /// Compares the Merkle trees of the keys that have this many copies. Describes the first shard whose owners
 /// differ, or returns "".
 std::string unequal_shards(SimCluster& cluster, Copies copies);

@@ -194,6 +194,7 @@ void SimCluster::thaw(unsigned index, bool unnoticed) {
     if (unnoticed) {
         machine.synced_us = events.now_us();
         machine.clock.jump_wall_us(us);  // the host tells the time
+        unnoticed_pauses.push_back({machine.frozen_since_us, events.now_us()});
     } else {
         sync_clock(machine);
         if (us > kNoticedPauseUs) machine.process->stood_still();

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/random/rng.h"
+#include "sim/sim_period.h"
 #include "sim/sim_process.h"
 
 namespace torc {
@@ -96,6 +97,7 @@ class SimCluster {
     void say(const std::string& text);
 
     std::vector<std::string> log;
+    std::vector<SimPeriod> unnoticed_pauses;  // in the order of their ends
 
   private:
     void run_on(SimMachine& machine, std::function<void()> what);
