@@ -51,6 +51,8 @@ class Nemesis {
     /// False when it's over.
     bool step_finale();
     const FaultCounts& counts() const { return counts_; }
+    /// At the last tend(), no fault was in effect and the cluster was quiet.
+    bool is_quiet() const { return quiet_; }
 
   private:
     struct Fault {

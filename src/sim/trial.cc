@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 #include "node/local/core/node_core.h"
 #include "sim/checkers.h"
 #include "sim/cluster_probes.h"
 #include "sim/freeze_race.h"
+#include "sim/guarantee_checks.h"
 #include "sim/mixed_checks.h"
 #include "sim/nemesis.h"
 #include "sim/observer.h"
@@ -35,6 +37,7 @@ class Extras {
         workload.once_clients = 1;
         more_faults = true;
         sloppy_quorum = !rng_.one_in(4);
+        always_sloppy = sloppy_quorum && options.seed % 16 == 6;
         datacenters = rng_.one_in(5) ? 2 : 1;
         little_memory = options.seed % 7 == 0;
         one_coordinator = options.seed % 8 == 1;
@@ -50,11 +53,17 @@ class Extras {
         workload.once_think_us = 25'000;
     }
 
+    std::vector<std::string> directives() const {
+        if (always_sloppy) return {"--sloppy-quorum", "yes"};
+        return {};
+    }
+
     Workload::Options workload;
     bool early_reaping = false;
     bool reaps_eagerly = false;  // by the default setting, without its threshold
     bool more_faults = false;
     bool sloppy_quorum = true;
+    bool always_sloppy = false;  // `sloppy-quorum yes` instead of the default
     unsigned datacenters = 1;
     /// What expires (x:*) may be evicted, no other key may; the rest moves to the disk, and into tables.
     bool little_memory = false;
@@ -84,7 +93,7 @@ class Trial {
           cluster_({options.seed, always_sync_, short_horizon_ ? 3 : 86400, options.verbose,
                     extras_.datacenters, extras_.sloppy_quorum, extras_.little_memory, extras_.fewer_copies, 4,
                     extras_.threads, extras_.one_coordinator, extras_.early_reaping && !extras_.reaps_eagerly,
-                    extras_.reaps_eagerly}),
+                    extras_.reaps_eagerly, true, false, extras_.directives()}),
           workload_(cluster_, extras_.workload, rng_.next()),
           nemesis_(cluster_, workload_.calm,
                    {.always_sync = always_sync_,
@@ -102,6 +111,7 @@ class Trial {
         for (const std::string& key : workload_.keys()) observer_.watch(key);
         workload_.on_acknowledged = [this](const HistoryOp& op) { observer_.acknowledged(op); };
         workload_.on_new_key = [this](const std::string& key) { observer_.watch(key); };
+        if (!options.plain && extras_.datacenters == 1 && !extras_.always_sloppy) add_guarantee_checks();
     }
 
     TrialReport run() {
@@ -112,7 +122,10 @@ class Trial {
             : short_horizon_      ? "3 s"
                                   : "a day",
             extras_.datacenters == 1 ? "" : ", two datacenters",
-            extras_.sloppy_quorum ? "" : ", strict quorums", extras_.little_memory ? ", little memory" : "",
+            extras_.always_sloppy   ? ", sloppy quorums for all writes"
+            : extras_.sloppy_quorum ? ""
+                                    : ", strict quorums",
+            extras_.little_memory ? ", little memory" : "",
             extras_.fewer_copies ? ", some keys with two replicas" : "",
             extras_.one_coordinator        ? ", one coordinator"
             : extras_.workload.mixes_slots ? ", automatic switches"
@@ -143,11 +156,45 @@ class Trial {
         return false;
     }
 
+    void add_guarantee_checks() {
+        const Workload::Options& clients = extras_.workload;
+        const WalkCheck::Options walks{.databases = clients.once_clients == 0 ? 0u : clients.two_databases ? 2u : 1u,
+                                       .fewer_copies = extras_.fewer_copies,
+                                       .sloppy_quorum = extras_.sloppy_quorum};
+        guarantees_.emplace(cluster_, workload_.history(),
+                            GuaranteeChecks::Options{always_sync_, extras_.little_memory, walks}, ~options_.seed);
+    }
+
+    void tend() {
+        nemesis_.tend();
+        if (guarantees_) guarantees_->step(nemesis_);
+    }
+
+    void stop_clients() {
+        workload_.stop();
+        if (guarantees_) guarantees_->stop();
+        const auto are_idle = [this] { return workload_.idle() && (!guarantees_ || guarantees_->is_idle()); };
+        for (int i = 0; i < 300 && !are_idle(); ++i) cluster_.run_for(kLookUs);
+        if (!are_idle()) wrong("a client still waits for its reply");
+    }
+
+    void judge_guarantees() {
+        GuaranteeFindings findings = guarantees_->finish();
+        report_.guarantees_checked = findings.checked;
+        for (std::string& text : findings.wrong) wrong(std::move(text));
+    }
+
+    void check_pages() {
+        std::vector<std::string> keys = workload_.collections();
+        if (guarantees_) std::ranges::copy(guarantees_->collections(), std::back_inserter(keys));
+        for (std::string& text : check_that_pages_go(cluster_, std::move(keys))) wrong(std::move(text));
+    }
+
     bool wait_for_quiet(int64_t most_us, const std::string& what) {
         std::string why;
         for (const int64_t end = cluster_.events.now_us() + most_us; cluster_.events.now_us() < end;) {
             cluster_.run_for(kLookUs);
-            nemesis_.tend();
+            tend();
             if (cluster_.is_quiet(&why)) return true;
         }
         return wrong(fmt::format("{}: not quiet after {} s: {}", what, most_us / kSecondUs, why));
@@ -169,21 +216,20 @@ class Trial {
 
     void work() {
         workload_.start();
+        if (guarantees_) guarantees_->start();
         const bool has_finale = options_.faults && options_.finale && !options_.plain;
         const int64_t by_chance_us = options_.seconds * kSecondUs * (has_finale ? 3 : 4) / 4;
         for (int64_t end = cluster_.events.now_us() + by_chance_us; cluster_.events.now_us() < end;) {
             cluster_.run_for(kLookUs);
             if (extras_.little_memory) press_memory(cluster_);
             if (options_.faults) nemesis_.step();
-            nemesis_.tend();
+            tend();
         }
         if (options_.faults) nemesis_.heal();
         if (has_finale) finale();
         cluster_.say("healed");
         cluster_.run_for(kSecondUs / 2);
-        workload_.stop();
-        for (int i = 0; i < 100 && !workload_.idle(); ++i) cluster_.run_for(kLookUs);
-        if (!workload_.idle()) wrong("a client still waits for its reply");
+        stop_clients();
         if (!wait_for_quiet(kHealUs, "healing")) return;
         cluster_.say("quiet");
         std::string differs;
@@ -196,10 +242,10 @@ class Trial {
         if (!differs.empty()) wrong("replicas are not equal after healing: " + differs);
         if (std::string why = miscounted_shards(cluster_); !why.empty()) wrong(std::move(why));
         judge();
+        if (guarantees_) judge_guarantees();
         if (extras_.workload.mixing_clients == 0) return;
         for (std::string& text : check_mixed_keys(cluster_)) wrong(std::move(text));
-        if (report_.wrong.empty())
-            for (std::string& text : check_that_pages_go(cluster_, workload_.collections())) wrong(std::move(text));
+        if (report_.wrong.empty()) check_pages();
     }
 
     void finale() {
@@ -208,7 +254,7 @@ class Trial {
         while (nemesis_.step_finale()) {
             cluster_.run_for(kLookUs);
             if (extras_.little_memory) press_memory(cluster_);
-            nemesis_.tend();
+            tend();
         }
         nemesis_.heal();
     }
@@ -297,6 +343,7 @@ class Trial {
     Workload workload_;
     Nemesis nemesis_;
     Observer observer_;
+    std::optional<GuaranteeChecks> guarantees_;
     TrialReport report_;
 };
 

@@ -39,6 +39,7 @@ struct TrialReport {
     uint64_t events = 0, frames = 0;
     int64_t simulated_us = 0;
     FaultCounts faults{};
+    uint64_t guarantees_checked = 0;  // GuaranteeFindings::checked
 
     // ---- only from sim/linearizable_trial.h
     uint64_t histories = 0, violations = 0, undecided = 0;

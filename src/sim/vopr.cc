@@ -179,10 +179,11 @@ bool run_seed(const Arguments& arguments, uint64_t seed, Totals& totals) {
     const double took = seconds_since(begin), simulated = static_cast<double>(report.simulated_us) / 1e6;
     if (options.verbose)
         fmt::print(
-            "seed {}: {} commands ({} acknowledged, {} in doubt, {} refused), {} frames, {} events, "
+            "seed {}: {} commands ({} acknowledged, {} in doubt, {} refused), {} guarantees checked, "
+            "{} frames, {} events, "
             "{:.1f} s simulated in {:.2f} s: {:.0f} x\n",
-            seed, report.commands, report.acknowledged, report.in_doubt, report.refused, report.frames,
-            report.events, simulated, took, simulated / took);
+            seed, report.commands, report.acknowledged, report.in_doubt, report.refused, report.guarantees_checked,
+            report.frames, report.events, simulated, took, simulated / took);
     if (report.wrong.empty()) return true;
     print_failure(arguments, seed, report.wrong);
     return false;

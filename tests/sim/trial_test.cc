@@ -52,6 +52,7 @@ TEST(Trial, WithoutFaultsNothingIsInDoubtOrRefused) {
     EXPECT_EQ(judged(report), "");
     EXPECT_EQ(report.in_doubt, 0u);
     EXPECT_EQ(report.refused, 0u);
+    EXPECT_GT(report.guarantees_checked, 100u);
 }
 
 TEST(Trial, PlainSeedsHaveNoKeysThatAreWrittenOnce) {
