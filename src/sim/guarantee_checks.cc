@@ -10,7 +10,7 @@ GuaranteeChecks::GuaranteeChecks(SimCluster& cluster, const History& workload, c
       always_sync_(options.always_sync),
       rng_(seed),
       requests_(cluster, rng_.next()),
-      scenarios_(requests_, options.evicts, rng_.next()),
+      scenarios_(requests_, options.scenarios, rng_.next()),
       ids_(requests_),
       walks_(cluster, requests_, workload, options.walks, rng_.next()) {}
 

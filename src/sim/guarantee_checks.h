@@ -19,7 +19,7 @@ class GuaranteeChecks {
   public:
     struct Options {
         bool always_sync = false;  // a power loss destroys nothing
-        bool evicts = false;       // keys with an expiry
+        ScenarioCheck::Options scenarios;
         WalkCheck::Options walks;
     };
     GuaranteeChecks(SimCluster& cluster, const History& workload, const Options& options, uint64_t seed);

@@ -92,10 +92,15 @@ struct Family {
     std::string_view type;
     Patterns patterns;
 };
-constexpr Family kFamilies[] = {
-    {"list", kOfLists},          {"hash", kOfHashes},           {"set", kOfSets},
-    {"zset", kOfSortedSets},     {"stream", kOfStreams},        {"string", kOfStrings},
-    {"ReJSON-RL", kOfDocuments}, {"MBbloom--", kOfBloomFilters}};
+/// JSON comes last, so that it can be left out.
+constexpr Family kFamilies[] = {{"list", kOfLists},
+                                {"hash", kOfHashes},
+                                {"set", kOfSets},
+                                {"zset", kOfSortedSets},
+                                {"stream", kOfStreams},
+                                {"string", kOfStrings},
+                                {"MBbloom--", kOfBloomFilters},
+                                {"ReJSON-RL", kOfDocuments}};
 
 /// The script's arguments are commands, each behind the number of its words.
 constexpr std::string_view kSeveralCommands =
@@ -104,8 +109,9 @@ constexpr std::string_view kSeveralCommands =
 
 }  // namespace
 
-MixedCommands::MixedCommands(uint64_t seed, bool spans_slots) : rng_(seed), spans_slots_(spans_slots) {
-    for (size_t& family : families_) family = rng_.below(std::size(kFamilies));
+MixedCommands::MixedCommands(uint64_t seed, bool spans_slots, bool has_json)
+    : rng_(seed), spans_slots_(spans_slots), family_count_(std::size(kFamilies) - (has_json ? 0 : 1)) {
+    for (size_t& family : families_) family = rng_.below(family_count_);
 }
 
 std::string MixedCommands::fill(std::string_view word) {
@@ -183,7 +189,7 @@ std::vector<std::string> MixedCommands::next() {
 void MixedCommands::hear(const ReplyTree& reply) {
     if (!std::exchange(is_type_wrong_, false)) {
         is_type_wrong_ = reply.is_error("WRONGTYPE Operation");
-        if (rng_.one_in(50)) families_[key_] = rng_.below(std::size(kFamilies));
+        if (rng_.one_in(50)) families_[key_] = rng_.below(family_count_);
     } else if (const Family* const family = std::ranges::find(kFamilies, reply.text, &Family::type);
                family != std::end(kFamilies)) {
         families_[key_] = static_cast<size_t>(family - kFamilies);

@@ -23,7 +23,8 @@ inline constexpr std::array<std::string_view, 4> kMixedKeys = {"w:{a}0", "w:{a}1
 class MixedCommands {
   public:
     /// `spans_slots`: some commands need one coordinator for all slots.
-    explicit MixedCommands(uint64_t seed, bool spans_slots = false);
+    /// `has_json` needs nodes with the server's own threshold for pages (SimCluster::Options::varies_paging).
+    MixedCommands(uint64_t seed, bool spans_slots, bool has_json);
 
     /// The key that the last command was drawn for.
     std::string_view key() const { return kMixedKeys[key_]; }
@@ -38,6 +39,7 @@ class MixedCommands {
 
     Rng rng_;
     bool spans_slots_;
+    size_t family_count_;
     size_t key_ = 0;
     bool is_type_wrong_ = false;
     std::array<size_t, kMixedKeys.size()> families_{};  // the family of commands for each key

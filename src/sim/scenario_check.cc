@@ -22,7 +22,8 @@ int64_t first_expiry_us(const ScenarioRun& run) {
 void ScenarioCheck::step(int64_t now_us) {
     for (int i = 0; i < kScenariosPerStep; ++i) {
         const KeyScenario& scenario = key_scenarios()[rng_.below(key_scenarios().size())];
-        if (!evicts_ || !scenario.is_evictable) begin(scenario, now_us);
+        if (options_.evicts && scenario.is_evictable) continue;
+        if (options_.has_json || scenario.name != "json") begin(scenario, now_us);
     }
 }
 

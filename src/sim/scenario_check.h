@@ -17,9 +17,12 @@ namespace torc {
 
 class ScenarioCheck final : public GuaranteeCheck {
   public:
-    /// If the nodes evict keys with an expiry, the scenarios on such keys are left out.
-    ScenarioCheck(SimRequests& requests, bool evicts, uint64_t seed)
-        : requests_(requests), evicts_(evicts), rng_(seed) {}
+    struct Options {
+        bool evicts = false;    // keys with an expiry, so the scenarios on such keys are left out
+        bool has_json = false;  // see MixedCommands
+    };
+    ScenarioCheck(SimRequests& requests, const Options& options, uint64_t seed)
+        : requests_(requests), options_(options), rng_(seed) {}
 
     void step(int64_t now_us) override;
     void read_back() override;
@@ -35,7 +38,7 @@ class ScenarioCheck final : public GuaranteeCheck {
     void plan_rival(ScenarioRun& run, int64_t from_us);
 
     SimRequests& requests_;
-    const bool evicts_;
+    const Options options_;
     Rng rng_;
     std::deque<ScenarioRun> runs_;  // open requests refer to them
 };

@@ -33,11 +33,12 @@ class Extras {
         reaps_eagerly = !options.early_reaping && !options.plain && options.seed % 5 == 0;
         early_reaping = options.early_reaping || reaps_eagerly || (!options.plain && options.seed % 5 == 3);
         workload.deletes_once = early_reaping;
+        workload.has_json = !options.plain && options.seed % 4 == 2;
         if (options.plain || rng_.one_in(4)) return;
         workload.once_clients = 1;
         more_faults = true;
         sloppy_quorum = !rng_.one_in(4);
-        always_sloppy = sloppy_quorum && options.seed % 16 == 6;
+        always_sloppy = sloppy_quorum && options.seed % 16 == 12;
         datacenters = rng_.one_in(5) ? 2 : 1;
         little_memory = options.seed % 7 == 0;
         one_coordinator = options.seed % 8 == 1;
@@ -93,7 +94,7 @@ class Trial {
           cluster_({options.seed, always_sync_, short_horizon_ ? 3 : 86400, options.verbose,
                     extras_.datacenters, extras_.sloppy_quorum, extras_.little_memory, extras_.fewer_copies, 4,
                     extras_.threads, extras_.one_coordinator, extras_.early_reaping && !extras_.reaps_eagerly,
-                    extras_.reaps_eagerly, true, false, extras_.directives()}),
+                    extras_.reaps_eagerly, !extras_.workload.has_json, false, extras_.directives()}),
           workload_(cluster_, extras_.workload, rng_.next()),
           nemesis_(cluster_, workload_.calm,
                    {.always_sync = always_sync_,
@@ -161,8 +162,11 @@ class Trial {
         const WalkCheck::Options walks{.databases = clients.once_clients == 0 ? 0u : clients.two_databases ? 2u : 1u,
                                        .fewer_copies = extras_.fewer_copies,
                                        .sloppy_quorum = extras_.sloppy_quorum};
-        guarantees_.emplace(cluster_, workload_.history(),
-                            GuaranteeChecks::Options{always_sync_, extras_.little_memory, walks}, ~options_.seed);
+        const GuaranteeChecks::Options options{
+            .always_sync = always_sync_,
+            .scenarios = {.evicts = extras_.little_memory, .has_json = clients.has_json},
+            .walks = walks};
+        guarantees_.emplace(cluster_, workload_.history(), options, ~options_.seed);
     }
 
     void tend() {
@@ -215,8 +219,8 @@ class Trial {
     }
 
     void work() {
-        workload_.start();
         if (guarantees_) guarantees_->start();
+        workload_.start();
         const bool has_finale = options_.faults && options_.finale && !options_.plain;
         const int64_t by_chance_us = options_.seconds * kSecondUs * (has_finale ? 3 : 4) / 4;
         for (int64_t end = cluster_.events.now_us() + by_chance_us; cluster_.events.now_us() < end;) {

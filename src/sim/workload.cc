@@ -62,7 +62,7 @@ void Workload::start() {
         caller.number = i;
         caller.once = i >= options_.clients && i < plain;
         caller.collects = i >= plain;
-        if (i >= checked) caller.mixed.emplace(collecting_rng_.next(), options_.mixes_slots);
+        if (i >= checked) caller.mixed.emplace(collecting_rng_.next(), options_.mixes_slots, options_.has_json);
         caller.rng = caller.once ? &once_rng_ : caller.collects ? &collecting_rng_ : &rng_;
         next(caller);
     }

@@ -39,6 +39,7 @@ class Workload {
         bool deletes_once = false;  // there are keys d:*, each written once and deleted some seconds later
         bool mixes_slots = false;   // commands on w:* may need one coordinator for all slots
         bool two_databases = false;
+        bool has_json = false;  // see MixedCommands
     };
     Workload(SimCluster& cluster, const Options& options, uint64_t seed);
     ~Workload();

@@ -64,7 +64,7 @@ TEST_F(KeyScenarios, ARivalMaySucceedOnlyBeforeAWriteThatItDoesNotExclude) {
 /// A row with a wrong command or answer would check nothing.
 class KeyScenarioRows : public SimClusterFixture {
   protected:
-    KeyScenarioRows() : SimClusterFixture({}) { form(1); }
+    KeyScenarioRows() : SimClusterFixture({.varies_paging = false}) { form(1); }
 
     std::string answer_to(const ScenarioRun& run, const ScenarioStep& step) {
         std::string answer;
