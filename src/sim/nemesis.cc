@@ -258,6 +258,29 @@ void Nemesis::partition() {
     cut_off(text, cuts, 200 * kMs, 6 * kSecond);
 }
 
+int64_t Nemesis::isolate_minority() {
+    constexpr int64_t kShortestUs = 2500 * kMs, kLongestUs = 4500 * kMs;
+    const auto machines = static_cast<unsigned>(cluster_.size());
+    const auto shard = static_cast<ShardId>(rng_.below(kShards));
+    const NodeId coordinator = cluster_.machine(0).process->cluster().topology()->ring->owners(shard)[0];
+    unsigned first = 0;
+    while (cluster_.machine(first).id != coordinator) ++first;
+    if (rng_.one_in(4)) {
+        cluster_.freeze(first);
+        lasting(kShortestUs, kLongestUs, [this, first] { cluster_.thaw(first); });
+        return faults_.back().until_us;
+    }
+    const unsigned minority = (machines - 1) / 2;
+    const auto is_isolated = [&](unsigned at) { return (at + machines - first) % machines < minority; };
+    Links cuts;
+    for (unsigned a = 0; a < machines; ++a)
+        for (unsigned b = 0; b < machines; ++b)
+            if (is_isolated(a) != is_isolated(b)) cuts.emplace_back(a, b);
+    cut_off(fmt::format("a minority of {} is cut off, from machine {} on", minority, first), cuts, kShortestUs,
+            kLongestUs);
+    return faults_.back().until_us;
+}
+
 void Nemesis::cut_off(const std::string& text, const Links& cuts, int64_t least_us, int64_t most_us) {
     cluster_.say("partition: " + text);
     for (const auto& link : cuts) {

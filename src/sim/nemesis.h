@@ -50,6 +50,9 @@ class Nemesis {
     /// After heal(), ten times a second in place of step(): strikes with the classes that chance has left out.
     /// False when it's over.
     bool step_finale();
+    /// Pauses a coordinator of a new, quiet cluster, or cuts off a minority with it. Returns when that will end.
+    /// It is not counted, so the finale still has these faults.
+    int64_t isolate_minority();
     const FaultCounts& counts() const { return counts_; }
     /// At the last tend(), no fault was in effect and the cluster was quiet.
     bool is_quiet() const { return quiet_; }

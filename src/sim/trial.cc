@@ -23,6 +23,7 @@ namespace {
 constexpr int64_t kSecondUs = 1'000'000;
 constexpr int64_t kFormUs = 60 * kSecondUs;
 constexpr int64_t kHealUs = 120 * kSecondUs;
+constexpr int64_t kBeforeTakeoverUs = 2 * kSecondUs;
 constexpr int64_t kLookUs = 100'000;
 constexpr size_t kMostSiblings = 40;
 
@@ -218,8 +219,22 @@ class Trial {
         return true;
     }
 
+    /// Chance seldom isolates a node for long enough to make its copy stale. The other clients start afterwards.
+    bool open_with_takeover() {
+        const auto run_until = [this](int64_t end_us) {
+            while (cluster_.events.now_us() < end_us) {
+                cluster_.run_for(kLookUs);
+                tend();
+            }
+        };
+        run_until(cluster_.events.now_us() + kBeforeTakeoverUs);
+        run_until(nemesis_.isolate_minority());
+        return wait_for_quiet(kHealUs, "after the first takeover");
+    }
+
     void work() {
         if (guarantees_) guarantees_->start();
+        if (guarantees_ && options_.faults && !open_with_takeover()) return;
         workload_.start();
         const bool has_finale = options_.faults && options_.finale && !options_.plain;
         const int64_t by_chance_us = options_.seconds * kSecondUs * (has_finale ? 3 : 4) / 4;
