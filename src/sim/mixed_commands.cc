@@ -188,7 +188,7 @@ std::vector<std::string> MixedCommands::next() {
 
 void MixedCommands::hear(const ReplyTree& reply) {
     if (!std::exchange(is_type_wrong_, false)) {
-        is_type_wrong_ = reply.is_error("WRONGTYPE Operation");
+        is_type_wrong_ = reply.is_error("WRONGTYPE Operation") || reply.is_error("WRONGTYPE Existing");
         if (rng_.one_in(50)) families_[key_] = rng_.below(family_count_);
     } else if (const Family* const family = std::ranges::find(kFamilies, reply.text, &Family::type);
                family != std::end(kFamilies)) {
