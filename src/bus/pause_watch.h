@@ -16,7 +16,7 @@ namespace torc {
 
 class PauseWatch {
   public:
-    static constexpr int64_t kLimitNs = 500'000'000;
+    static constexpr int64_t kLimitNs = 800'000'000;
 
     struct Pause {
         int64_t ended_ns = INT64_MIN;

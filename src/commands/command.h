@@ -32,6 +32,14 @@ using PrefetchFn = bool (*)(const Lookahead&);
 /// waits without locks and calls it again. The transaction may still be discarded afterwards.
 using PrepareExecFn = bool (*)(NodeView& node, ClientState& client, std::span<const std::string> words);
 
+/// A blind write has the right effect whatever its node has missed (docs/internals/backing.md).
+enum class Blindness : uint8_t {
+    none,
+    overwrites,
+    adds,  // blind unless the key looks expired
+};
+using BlindnessFn = Blindness (*)(std::span<const std::string_view> args);
+
 enum CommandFlag : uint64_t {
     kWrite = 1ull << 0,
     kReadonly = 1ull << 1,
@@ -248,7 +256,26 @@ struct CommandSpec {
     /// Repeats the command's changes as commands on one key each, for a cross-shard transaction. Without it, a
     /// command with one key is repeated as it is, and any other sends the keys that it has changed whole.
     ReplicateFn restate = nullptr;
+    BlindnessFn blindness = nullptr;  // null: it is never blind
 };
+
+/// Completes the row of a write that is blind with some arguments.
+constexpr CommandSpec blind_if(BlindnessFn blindness, CommandSpec row) {
+    row.blindness = blindness;
+    return row;
+}
+
+/// Completes the row of a write that is blind with any arguments.
+template <Blindness kKind>
+constexpr CommandSpec blind(CommandSpec row) {
+    return blind_if([](std::span<const std::string_view>) { return kKind; }, row);
+}
+
+/// For an addition whose options are words that precede its first number or id.
+constexpr Blindness adds_without_options(std::span<const std::string_view> args) {
+    const char first = args[2].empty() ? '\0' : static_cast<char>(args[2].front() | 0x20);
+    return first >= 'a' && first <= 'z' ? Blindness::none : Blindness::adds;
+}
 
 /// Completes the row of a write that depends on chance or on the layout of pages, or that takes or moves elements.
 constexpr CommandSpec restated(CommandSpec row, ReplicateFn restate) {

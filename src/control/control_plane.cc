@@ -172,11 +172,8 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (!begun_) return;
     ClusterCounters::add(cluster_.counters.frames_received);
     ClusterCounters::add(cluster_.counters.bytes_received, payload.size());
-    if (what == ControlFrame::membership) {
-        state_.membership.on_message(from, body, state_.now());
-        // Taken for dead, and about to say otherwise: workers are told before anybody hears of it.
-        if (state_.membership.self().incarnation != seen_incarnation_) refresh_facts();
-    }
+    if (what == ControlFrame::membership) on_gossip(from, body);
+    if (what == ControlFrame::backing) backing_.on_message(from, body, state_.now_ms());
     if (what == ControlFrame::agreement) state_.keeper.agreement().on_message(from, body, state_.now_ms());
     if (what == ControlFrame::request) joiner_.on_request(from, body);
     if (what == ControlFrame::founding) election_.on_message(from, body, state_.ring().cluster_id != 0);
@@ -196,6 +193,18 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (what == ControlFrame::step_down) step_down_.on_message(from, body);
     if (what == ControlFrame::busy_watch) busy_watch_.on_message(from, body, state_.now());
     pump();
+}
+
+void ControlPlane::on_gossip(NodeId from, std::string_view payload) {
+    const bool has_missed_nothing = cluster_.promises.is_on() && absence_.explains_suspicion(state_.now_ms());
+    state_.membership.stay_in_sync_if_suspected(has_missed_nothing);
+    state_.membership.on_message(from, payload, state_.now());
+    state_.membership.stay_in_sync_if_suspected(false);
+    if (state_.membership.self().incarnation == seen_incarnation_) return;
+    // Taken for dead, and about to say otherwise: workers are told before anybody hears of it.
+    seen_incarnation_ = state_.membership.self().incarnation;
+    cluster_.set_incarnation(seen_incarnation_, has_missed_nothing);
+    refresh_facts();
 }
 
 // ---- turning
@@ -220,6 +229,7 @@ void ControlPlane::on_tick() {
     if (cluster_.heard_doubt_of() >= state_.membership.self().incarnation) refute(cluster_.heard_doubt_of());
     const Membership::Now at = state_.now();
     state_.membership.on_tick(at);
+    absence_.on_tick(live_members(), state_.ring().members.size(), at.monotonic_ms);
     tick_clock(at);
     state_.keeper.agreement().on_tick(state_.now_ms());
     snapshots_.readiness().note_shards(cluster_.topology()->ring->owned(cluster_.self), cluster_.taken_shards());
@@ -287,12 +297,16 @@ void ControlPlane::broadcast(ControlFrame kind, uint16_t since_version, std::str
             state_.links.send(member->facts.id, kind, payload);
 }
 
+size_t ControlPlane::live_members() const {
+    return static_cast<size_t>(std::ranges::count_if(
+        state_.ring().members, [this](const RingMember& member) { return state_.is_alive(member.id); }));
+}
+
 void ControlPlane::gather() {
     const RingState& ring = state_.ring();
-    size_t here = 0;
-    for (const RingMember& member : ring.members) here += state_.is_alive(member.id) ? 1 : 0;
     if (gather_until_ms_ == 0) gather_until_ms_ = state_.now_ms() + kGatherMs;
-    if (2 * here > ring.members.size() || ring.members.empty() || state_.now_ms() >= gather_until_ms_)
+    if (2 * live_members() > ring.members.size() || ring.members.empty() ||
+        state_.now_ms() >= gather_until_ms_)
         cluster_.set_gathered();
 }
 
@@ -300,7 +314,8 @@ void ControlPlane::pump() {
     for (const MembershipEvent& event : state_.membership.take_events()) on_member_event(event);
     state_.keeper.file().poll(*host_, state_.now_ms(), [this] { pump(); });
     state_.keeper.poll();
-    take_over_.hold_claims(state_.keeper.uses_unsynced_ring());
+    take_over_.hold_claims(state_.keeper.uses_unsynced_ring() ||
+                           backing_.must_wait_to_promise(state_.now_ms()));
     state_.links.send(ControlFrame::membership, state_.membership.take_outgoing());
     state_.links.send(ControlFrame::agreement, state_.keeper.agreement().take_outgoing());
     state_.links.send(ControlFrame::founding, election_.take_outgoing());
@@ -316,9 +331,13 @@ void ControlPlane::pump() {
     changed_ |= disk_reports_.take_changed();
     changed_ |= step_down_.take_changed();
     changed_ |= cluster_.topology()->is_ring_synced == state_.keeper.uses_unsynced_ring();
-    if (!changed_) return;
-    state_.links.keep(state_.membership);
-    publish();
+    if (changed_) {
+        state_.links.keep(state_.membership);
+        publish();
+    }
+    backing_.advance(state_.now_ms());
+    state_.links.send(ControlFrame::backing, backing_.take_outgoing());
+    if (backing_.take_changed()) publish();
 }
 
 void ControlPlane::on_member_event(const MembershipEvent& event) {
@@ -412,6 +431,7 @@ void ControlPlane::publish() {
     const RingState& ring = state_.ring();
     topology->ring = table_;
     topology->is_ring_synced = !state_.keeper.uses_unsynced_ring();
+    const bool uses_backing = backing_.choose_mode(*table_, state_.now_ms());
     for (const Member* member : state_.membership.members()) {
         Peer peer;
         peer.id = member->facts.id;
@@ -429,7 +449,7 @@ void ControlPlane::publish() {
         if (!peer.usable() || peer.disk != DiskState::healthy) handoffs_.on_absent(peer.id);
         peer.actor = member->facts.actor;
         peer.incarnation = member->facts.incarnation;
-        peer.doubted = doubted_in(*member);
+        if (const uint64_t incarnation = doubted_in(*member); !uses_backing) peer.doubted = incarnation;
         cluster_.doubted.doubt(peer.id, peer.doubted);
         peer.ceded = take_over_.ceded_to(peer.id, peer.actor);
         if (member->facts.ring_epoch >= ring.epoch) doubted_.erase(peer.id);

@@ -18,10 +18,12 @@
 #include <vector>
 
 #include "control/cluster_snapshot.h"
+#include "control/peers/backing.h"
 #include "control/peers/busy_watch.h"
 #include "control/peers/clock_sync.h"
 #include "control/peers/database_gate.h"
 #include "control/peers/disk_reports.h"
+#include "control/peers/own_absence.h"
 #include "control/peers/step_down.h"
 #include "control/peers/take_over.h"
 #include "control/ring/handoff_tracker.h"
@@ -101,7 +103,9 @@ class ControlPlane final : public BusControl, public BusUser {
     void report_disk();
     void request_keys();
     void broadcast(ControlFrame kind, uint16_t since_version, std::string_view payload);
+    size_t live_members() const;
     void gather();
+    void on_gossip(NodeId from, std::string_view payload);
     void pump();
     void on_member_event(const MembershipEvent& event);
     void on_ring_adopted();
@@ -137,6 +141,8 @@ class ControlPlane final : public BusControl, public BusUser {
     SnapshotMaker snapshots_{cluster_, state_, joiner_, driver_.step_reports(), relays()};
     ClockSync clock_sync_{state_.clock, cluster_.self};
     TakeOver take_over_{cluster_};
+    Backing backing_{cluster_, state_.links, state_.now_ms()};
+    OwnAbsence absence_;
     StepDown step_down_{cluster_, *state_.settings.level_host,
                         [this](NodeId peer) { return state_.links.version(peer); }};
     BusyWatch busy_watch_{cluster_};

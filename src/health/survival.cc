@@ -104,7 +104,8 @@ bool check_levels(const SurveyedNode& node, bool has_fallback, HealthFindings& f
     };
     object("write-consistency", "one", "an acknowledged write can be lost with its node");
     object("read-consistency", "all", "reads fail while a replica is down");
-    if (!has_fallback || node.text("setting_sloppy-quorum") != "yes")
+    const auto sloppy = node.text("setting_sloppy-quorum");
+    if (!has_fallback || (sloppy != "yes" && sloppy != "auto"))
         object("write-consistency", "all", "writes fail while a replica is down");
     constexpr std::string_view kWeakOptions[] = {" replication-factor=1", " replication-factor=2",
                                                  " write=one", " write=all", " read=all"};

@@ -30,7 +30,7 @@ Coordinator::Coordinator(WorkerCore& worker)
       packer_(*worker.node.scripts, peers_),
       batches_(peers_, reconciler_),
       replicator_(peers_, batches_, reconciler_, packer_),
-      evictor_(worker, peers_.plans),
+      evictor_(worker, peers_.plans, peers_.own_copy),
       sync_(worker, peers_, reconciler_),
       rules_(worker),
       forwarder_(peers_, rules_, worker.rng),
@@ -102,6 +102,7 @@ void Coordinator::end_turn() {
         peers_.ops.expire(peers_.ops.tick(peers_.fencing.pauses()));
     if (GroupDriver* const driver = groups_.driver()) driver->end_turn();
     (void)uncommitted_events_.release();
+    sync_.backer_fetch().end_turn();
     evictor_.run();
     server_.sessions().wake_paced();
     if (std::exchange(has_new_acks_, false)) worker_.end_replica_waits();
@@ -128,6 +129,8 @@ void Coordinator::send_frames() {
     if (due_ms != INT64_MAX) worker_.host.wake_within(due_ms - peers_.clock.now_ms());
     peers_.handover.end_turn();
     peers_.paused.poll(false);
+    constexpr int64_t kBackingPollMs = 2;  // the control thread doesn't wake this one
+    if (peers_.paused.count(PauseReason::backing) != 0) worker_.host.wake_within(kBackingPollMs);
 }
 
 void Coordinator::on_timer() {
@@ -241,6 +244,7 @@ void Coordinator::on_link_down(BusLink& socket) {
         peers_.cluster.tracking_peers.missed(peer);
         if (GroupDriver* const driver = groups_.driver()) driver->on_peer_lost(peer);
         peers_.ops.on_peer_lost(peer);
+        peers_.cluster.backers.void_fetches_from(peer);  // the next fetch brings it the writes that were lost
     }
     linearizable_->on_link_down(number);
     server_.sessions().on_link_down(number);
@@ -268,6 +272,7 @@ void Coordinator::on_frame(BusLink& socket, std::string_view payload) {
     if (link == nullptr) return;
     peers_.clock.advance();
     keep_time_current();
+    link->received_ms = peers_.clock.now_ms();
     ClusterCounters::add(peers_.cluster.counters.frames_received);
     ClusterCounters::add(peers_.cluster.counters.bytes_received, payload.size());
     BusFrameReader reader(payload);

@@ -48,9 +48,9 @@ std::vector<unsigned> running(SimCluster& cluster) {
 }
 
 /// Describes one machine's copy of a key.
-class OwnCopy {
+class CopyOnMachine {
   public:
-    OwnCopy(SimCluster& cluster, unsigned machine, const std::string& key)
+    CopyOnMachine(SimCluster& cluster, unsigned machine, const std::string& key)
         : cluster_(cluster), machine_(machine) {
         const std::string type = ask({"TYPE", key}).text;
         lines = {type, "expiry " + ask({"PEXPIRETIME", key}).text};
@@ -99,7 +99,7 @@ class OwnCopy {
 std::string fault_of(SimCluster& cluster, const std::string& key) {
     std::vector<std::string> first;
     for (const unsigned machine : running(cluster)) {
-        const OwnCopy copy(cluster, machine, key);
+        const CopyOnMachine copy(cluster, machine, key);
         if (!copy.fault.empty()) return fmt::format("{} at machine {}: {}", key, machine, copy.fault);
         if (first.empty()) first = copy.lines;
         if (first == copy.lines) continue;

@@ -20,7 +20,7 @@ std::string seed_of(unsigned machine) {
     return SimNet::host_of(machine) + ":" + std::to_string(SimNet::kBusPort);
 }
 
-constexpr int64_t kPauseLimitUs = 500 * kMs;  // invariant 3
+constexpr int64_t kPauseLimitUs = PauseWatch::kLimitNs / 1000;  // invariant 3
 
 constexpr int64_t kLongestStageUs = 20'000'000;
 /// One disk is bad at a time, and four classes need one.

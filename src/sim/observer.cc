@@ -158,6 +158,7 @@ void Observer::look(unsigned machine, Watched& key) {
 void Observer::on_ran(unsigned machine) {
     if (!can_look(machine)) return;
     look_for_alive(machine);
+    look_for_pause(machine);
     look_for_settled(machine);
     const Lsn last = cluster_.machine(machine).process->node().core().store->log().last_lsn();
     Machine& state = at(machine);
@@ -278,6 +279,8 @@ void Observer::acknowledged(const HistoryOp& op) {
     for (unsigned i = 0; i < cluster_.size(); ++i)
         if (holds(i, *key, value->second.dot)) noted.holders |= 1u << i;
     key->acknowledged.push_back(noted);
+    for (unsigned i = 0; i < cluster_.size(); ++i)
+        if (is_current(i, key->shard)) check_trusted(*key, i);
     const auto have = static_cast<size_t>(std::popcount(noted.holders));
     const size_t owners = keepers(*ring_of(value->second.dot.actor), *key).size();
     if (have < owners / 2 + 1)
@@ -402,7 +405,7 @@ int64_t Observer::unasked_since(const Watched& key, const Dot& dot, unsigned mac
     ShardPlans& decider = plans(machine);
     const int64_t now = cluster_.events.now_us();
     // Trusted when it decided, and not any more at the end of the turn.
-    if (decider.trusts_own_copy(key.shard) || now - at(machine).unsettled_us < kTurnUs) return INT64_MAX;
+    if (trusts_copy(machine, key.shard) || now - at(machine).unsettled_us < kTurnUs) return INT64_MAX;
     const auto asked = key.asked.find(machine);
     if (asked != key.asked.end() && asked->second >= now - kAskedUs) return INT64_MAX;
     int64_t since = INT64_MAX;
@@ -427,6 +430,35 @@ void Observer::check_decision(const Watched& key, const Value& value, const Hist
                              static_cast<double>(write.us) / 1e6, describe(op)));
 }
 
+// ---- backing
+
+void Observer::look_for_pause(unsigned machine) {
+    const SimClock& clock = cluster_.machine(machine).clock;
+    const int64_t now_us = clock.monotonic_ns() / 1000, offset_us = clock.wall_us() - now_us;
+    if (offset_us - std::exchange(at(machine).wall_offset_us, offset_us) >= 2000)
+        at(machine).paused_at_ms = now_us / 1000;
+}
+
+/// Another datacenter's writes, and those to keys with fewer copies, may be missing from a current copy.
+bool Observer::is_current(unsigned machine, ShardId shard) {
+    if (!can_look(machine) || !cluster_.machine(machine).serves()) return false;
+    const ClusterCore& cluster = cluster_.machine(machine).process->cluster();
+    const int64_t requested_ms = cluster.backers.current_at_ms(shard);
+    if (requested_ms == BackingAnswers::kNever) return false;
+    look_for_pause(machine);
+    const int64_t now_ms = cluster_.machine(machine).clock.monotonic_ns() / 1'000'000;
+    return requested_ms > at(machine).paused_at_ms && now_ms < requested_ms + BackingAnswers::kCurrentMs &&
+           cluster.placement.is_plain() && !cluster.topology()->ring->state().has_several_datacenters();
+}
+
+bool Observer::trusts_copy(unsigned machine, ShardId shard) {
+    const SimMachine& looked_at = cluster_.machine(machine);
+    const ClusterCore& cluster = looked_at.process->cluster();
+    if (!cluster.promises.is_on()) return plans(machine).is_preferred_coordinator(shard);
+    const int64_t now_ms = (looked_at.clock.monotonic_ns() / 1000 - kTurnUs) / 1000;
+    return now_ms < cluster.backers.current_at_ms(shard) + BackingAnswers::kCurrentMs;
+}
+
 // ---- settling
 
 void Observer::look_for_settled(unsigned machine) {
@@ -445,8 +477,9 @@ void Observer::look_for_settled(unsigned machine) {
             check_settled(*key, machine);
         }
         key->settled = (key->settled & ~(1u << machine)) | bit;
-        if (!only_deaths_) continue;
-        const uint32_t trusts = bit != 0 && plans(machine).trusts_own_copy(shard) ? 1u << machine : 0;
+        const bool is_trusted =
+            is_current(machine, shard) || (only_deaths_ && bit != 0 && trusts_copy(machine, shard));
+        const uint32_t trusts = is_trusted ? 1u << machine : 0;
         if (trusts != 0 && (key->trusted & trusts) == 0) {
             look(machine, *key);
             check_trusted(*key, machine);
@@ -470,9 +503,10 @@ void Observer::check_trusted(const Watched& key, unsigned machine) {
     const auto topology = cluster_.machine(machine).process->cluster().topology();
     const std::vector<NodeId> owners = keepers(*topology->ring, key);
     if (topology->ring->rank(cluster_.machine(machine).id, key.shard) >= key.copies_wanted) return;
+    const bool uses_backing = cluster_.machine(machine).process->cluster().promises.is_on();
     for (const Acknowledged& write : key.acknowledged)
-        if (write.us < cluster_.events.now_us() - kTurnUs && holds_majority(owners, write) &&
-            !key.copies[machine].ever_covered(write.dot))
+        if ((uses_backing || write.us < cluster_.events.now_us() - kTurnUs) &&
+            holds_majority(owners, write) && !key.copies[machine].ever_covered(write.dot))
             fail(fmt::format("machine {} coordinates {} alone and never had {}, acknowledged at {:.6f}",
                              machine, key.name, show(write.dot), static_cast<double>(write.us) / 1e6));
 }

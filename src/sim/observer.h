@@ -9,7 +9,9 @@
 //   hand-over         a copy goes only when every owner has covered what was in it (invariant 10)
 //   pruning           a pruned entry is not that of a running member, and all owners had it (invariant 16)
 //   early reaping     what a reaped tombstone had covered is on no machine but one below the fence
-//   settling          who calls its copy of a shard settled covers each write that had been acknowledged, and
+//   backing           a current copy covers each write that a majority of the owners has acknowledged
+//   (invariant 26) settling          who calls its copy of a shard settled covers each write that had been
+//   acknowledged, and
 //                     was held by a majority of the present owners, when it became unsettled (invariant 2)
 //   deciding          who isn't the one to decide alone has asked other owners for the key before it writes
 //                     a value to it. Where nodes die and nothing else happens, a SET covers all that was
@@ -113,6 +115,8 @@ class Observer final : public SimWatcher {
         uint64_t unsettles = 0;              // ClusterCore::unsettle_count()
         int64_t unsettled_us = 0;
         int64_t settling_us = 0;  // when it was last looked whether anything was settled
+        int64_t wall_offset_us = 0;  // its wall clock minus its monotonic clock
+        int64_t paused_at_ms = 0;    // monotonic: the last step of its wall clock, which voids its backing
     };
 
     struct Actor {
@@ -136,6 +140,10 @@ class Observer final : public SimWatcher {
     void check_births(Watched& key, const CopyRecord& record, const Cell& cell, unsigned machine);
     void look_for_settled(unsigned machine);
     void check_settled(const Watched& key, unsigned machine);
+    void look_for_pause(unsigned machine);
+    bool is_current(unsigned machine, ShardId shard);
+    /// True if the machine may run a write on its own copy alone.
+    bool trusts_copy(unsigned machine, ShardId shard);
     void check_trusted(const Watched& key, unsigned machine);
     bool holds_majority(const std::vector<NodeId>& owners, const Acknowledged& write) const;
     void look_for_alive(unsigned machine);

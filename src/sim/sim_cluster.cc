@@ -11,7 +11,7 @@
 namespace torc {
 namespace {
 
-constexpr int64_t kNoticedPauseUs = 500'000;  // bus/pause_watch.h
+constexpr int64_t kNoticedPauseUs = PauseWatch::kLimitNs / 1000;
 
 }  // namespace
 

@@ -27,6 +27,7 @@ struct SimNet::Connection {
       public:
         NodeId peer() const override { return peer_id; }
         bool dialled() const override { return side == 0; }
+        uint16_t version() const override { return connection->version; }
         BusLane lane() const override { return static_cast<BusLane>(connection->lane); }
         std::string peer_host() const override { return host_of(connection->ends[1 - side].machine); }
         void send(std::string_view payload) override {
@@ -56,6 +57,7 @@ struct SimNet::Connection {
     };
     End ends[2];  // who dialled, who accepted
     unsigned lane = 0;
+    uint16_t version = 0;
     std::weak_ptr<Connection> self;
 };
 
@@ -162,6 +164,7 @@ void SimNet::connect(SimLoop& from, const Endpoint& to, NodeId expected, std::fu
         auto link = std::make_shared<Connection>();
         link->self = link;
         link->lane = lane;
+        link->version = bus_version;
         for (const int side : {0, 1}) {
             Connection::End& end = link->ends[side];
             end.net = this;

@@ -84,6 +84,9 @@ class SimNet {
 
     /// Applies to the processes that start from now on.
     size_t piece_bytes = PieceStream::kPieceBytes;
+    /// Applies to the links that come up from now on. A lower version makes the nodes treat each other as
+    /// older releases.
+    uint16_t bus_version = kBusVersionMax;
 
     /// Null: nobody looks on.
     SimWatcher* watcher = nullptr;

@@ -265,9 +265,10 @@ void Workload::on_mixed_reply(Caller& caller, const ReplyTree& reply) {
     HistoryOp& op = history_[caller.ops.front()];
     op.reply = reply.text;
     op.end_us = cluster_.events.now_us();
-    op.outcome = reply.is_error("INDOUBT")      ? Outcome::in_doubt
-                 : reply.is_error("NOREPLICAS") ? Outcome::refused
-                                                : Outcome::acknowledged;
+    const bool is_refused = reply.is_error("NOREPLICAS") || reply.is_error("TRYAGAIN");
+    op.outcome = reply.is_error("INDOUBT") ? Outcome::in_doubt
+                 : is_refused              ? Outcome::refused
+                                           : Outcome::acknowledged;
     caller.mixed->hear(reply);
     next(caller);
 }

@@ -16,11 +16,11 @@ TEST(PauseWatch, CountsAGapBeyondTheLimitOnceAndSaysHowLong) {
     PauseWatch watch;
     watch.look(0);
     EXPECT_EQ(watch.look(100 * kNsPerMs), 0u);
-    EXPECT_EQ(watch.look(600 * kNsPerMs), 0u);
-    EXPECT_EQ(watch.look(1101 * kNsPerMs), 1u);
-    EXPECT_EQ(watch.look(1102 * kNsPerMs), 1u);
-    EXPECT_EQ(watch.latest().length_ns, 501 * kNsPerMs);
-    EXPECT_EQ(watch.latest().ended_ns, 1101 * kNsPerMs);
+    EXPECT_EQ(watch.look(900 * kNsPerMs), 0u);
+    EXPECT_EQ(watch.look(1701 * kNsPerMs), 1u);
+    EXPECT_EQ(watch.look(1702 * kNsPerMs), 1u);
+    EXPECT_EQ(watch.latest().length_ns, 801 * kNsPerMs);
+    EXPECT_EQ(watch.latest().ended_ns, 1701 * kNsPerMs);
 }
 
 TEST(PauseWatch, AThreadThatReadTheClockBeforeThePauseLearnsOfItToo) {

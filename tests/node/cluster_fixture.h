@@ -109,7 +109,7 @@ class ClusterFixture : public NodeFixture {
         settle_all();
         publish();
         for (const NodeId id : others) link(id), link(id, false);
-        // Long enough in its place to decide by its own copies (ShardPlans::trusts_own_copy).
+        // Long enough in its place to decide by its own copies (ShardPlans::is_preferred_coordinator).
         clock.advance_ms(kTrustedAfterMs);
     }
     static constexpr int64_t kTrustedAfterMs = 2500;

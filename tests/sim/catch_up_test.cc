@@ -16,6 +16,7 @@ class UndeclaredKeys : public SimClusterFixture, public testing::WithParamInterf
                              .directives = {"--read-leases", "no"}}) {}
 
     void SetUp() override {
+        do_without_backing();
         form(3);
         for (const NodeId id : core(0).topology()->ring->owners(shard_of(key_slot("tag"))))
             for (unsigned machine = 0; machine < 3; ++machine)

@@ -27,6 +27,10 @@ class SimClusterFixture : public testing::Test {
     }
     ~SimClusterFixture() override { set_log_level(LogLevel::notice); }
 
+    /// From their next new link on, the nodes follow the rules of a rolling upgrade from a release without
+    /// backing. A fallback coordinator then compares a shard only when a command needs all of it.
+    void do_without_backing() { cluster_.net.bus_version = 10; }
+
     /// Adds machines until there are so many.
     void form(unsigned count) {
         for (auto i = static_cast<unsigned>(cluster_.size()); i < count; ++i) {

@@ -137,8 +137,12 @@ TEST_F(ClusterWalks, OtherReplicasAnswerForANodeThatHasJustFailed) {
     ASSERT_TRUE(run_until([&] { return !keys->empty() && !any->empty(); }));
     EXPECT_THAT(*keys, testing::StartsWith("*60\r\n"));
     EXPECT_THAT(*any, testing::HasSubstr("\r\nk"));
+    ASSERT_TRUE(cluster_.start(4));
+    cluster_.run_for(15 * kS);
     cluster_.freeze(3);
     EXPECT_EQ(call(0, "DBSIZE"), ":60\r\n");
+    cluster_.crash(4);  // some shards have one replica left
+    EXPECT_THAT(call(0, "DBSIZE"), testing::StartsWith("-NOREPLICAS"));
 }
 
 TEST_F(ClusterWalks, OtherReplicasAnswerForANodeWhoseDiskHasJustFilled) {
@@ -204,6 +208,7 @@ TEST_F(WalksAfterFailover, KeysHasThemAtOnce) {
 }
 
 TEST_F(WalksAfterFailover, AScanOnTheFallbackCoordinatorHasThem) {
+    do_without_backing();
     fail_over("ONE");
     cluster_.run_for(5 * kS);
     ASSERT_EQ(keys_on_second(), 1);
@@ -216,6 +221,7 @@ TEST_F(WalksAfterFailover, AForwardedScanHasThem) {
 }
 
 TEST_F(WalksAfterFailover, DbsizeCountsThemAfterEachFailover) {
+    do_without_backing();
     fail_over("ALL");
     EXPECT_EQ(call(second_, "DBSIZE"), ":2\r\n");
     restart_first();
@@ -241,6 +247,7 @@ TEST_F(WalksAfterFailover, AForwardedCountWaitsForASlowComparison) {
 }
 
 TEST_F(WalksAfterFailover, AStalledComparisonGivesErrorsUntilItGoesOn) {
+    do_without_backing();
     fail_over("ONE");
     cluster_.run_for(5 * kS);
     disk(second_).fail_at(disk(second_).operations() + 1, ErrorKind::io, true);
@@ -255,6 +262,7 @@ TEST_F(WalksAfterFailover, AStalledComparisonGivesErrorsUntilItGoesOn) {
 }
 
 TEST_F(WalksAfterFailover, KeysHasThemIfTheFailedNodeReturnsWithAFullDisk) {
+    do_without_backing();
     fail_over("ONE");
     disk(first_).set_capacity(disk(first_).used_bytes() + 30'000);
     ASSERT_TRUE(cluster_.start(first_));
@@ -276,6 +284,7 @@ TEST_F(WalksAfterFailover, AFullReplicaNeedNotCatchUp) {
 }
 
 TEST_F(WalksAfterFailover, AFullCoordinatorBorrowsSpaceForThem) {
+    do_without_backing();
     fail_over("ONE");
     cluster_.run_for(5 * kS);
     store_large_values(40);
@@ -287,6 +296,26 @@ TEST_F(WalksAfterFailover, AFullCoordinatorBorrowsSpaceForThem) {
     ASSERT_EQ(keys_on_second(), 1);
     EXPECT_THAT(call(third_, "KEYS *"), has_the_acknowledged_keys());
     EXPECT_EQ(call(third_, "FLUSHALL\r\nEXISTS {t}a"), "+OK\r\n:0\r\n");
+}
+
+TEST_F(WalksAfterFailover, ABackedCoordinatorFetchesThemWithoutBeingAsked) {
+    fail_over("ONE");
+    cluster_.run_for(2 * kS);
+    EXPECT_EQ(keys_on_second(), 2);
+    EXPECT_THAT(scan(second_), has_the_acknowledged_keys());
+}
+
+TEST_F(WalksAfterFailover, AFullCoordinatorFetchesThemToo) {
+    fail_over("ONE");
+    restart_first();
+    store_large_values(40);
+    fail_after("SET {t}c 1", "+OK\r\n");
+    for (const unsigned machine : {third_, second_}) fill_disk(machine, 60'000);
+    ASSERT_EQ(keys_on_second(), 2);
+    cluster_.run_for(3 * kS);
+    ASSERT_THAT(call(second_, "SET new 1"), testing::StartsWith("-MISCONF"));
+    EXPECT_THAT(call(third_, "KEYS *"), testing::HasSubstr("{t}c"));
+    EXPECT_EQ(call(third_, "FLUSHALL\r\nEXISTS {t}c"), "+OK\r\n:0\r\n");
 }
 
 /// The parameters are the choice of coordinators, and the milliseconds by which the fallback coordinator's
@@ -384,13 +413,11 @@ class PartialCopies : public ClusterWalks {
         cluster_.crash(first_);
         cluster_.run_for(5 * kS);
     }
-    void expect_walks_to_fail(unsigned machine) {
+    void expect_walks_to_fail(unsigned machine, const std::string& error) {
         for (const char* const command :
              {"KEYS *", "KEYS page:1*", "SCAN 0 MATCH p*", "DBSIZE", "RANDOMKEY", "FLUSHALL",
               "MULTI\r\nDBSIZE\r\nEXEC", "EVAL \"return redis.call('KEYS', '*')\" 0"})
-            EXPECT_THAT(call(machine, command),
-                        testing::HasSubstr("NOREPLICAS too few replicas of some keys"))
-                << command;
+            EXPECT_THAT(call(machine, command), testing::HasSubstr(error)) << command;
     }
 
     unsigned first_ = 0;
@@ -398,7 +425,7 @@ class PartialCopies : public ClusterWalks {
 
 TEST_F(PartialCopies, WalksFailIfTheyMayMatchKeysWhoseHoldersAreDown) {
     const unsigned machine = (first_ + 1) % 3;
-    expect_walks_to_fail(machine);
+    expect_walks_to_fail(machine, "NOREPLICAS too few replicas of some keys");
     for (const char* const command : {"KEYS user:*", "SCAN 0 COUNT 100 MATCH u*", "READONLY\r\nKEYS *"})
         EXPECT_THAT(call(machine, command), testing::EndsWith("*1\r\n$6\r\nuser:1\r\n")) << command;
     ASSERT_TRUE(cluster_.start(first_));
@@ -411,7 +438,7 @@ TEST_F(PartialCopies, WalksFailOnALoneReplicaThatIsBehind) {
     for (const unsigned other : {1U, 2U}) cluster_.crash((first_ + other) % 3);
     ASSERT_TRUE(cluster_.start(first_));
     cluster_.run_for(6 * kS);
-    expect_walks_to_fail(first_);
+    expect_walks_to_fail(first_, "NOREPLICAS");
     EXPECT_EQ(call(first_, "READONLY\r\nDBSIZE"), "+OK\r\n:2\r\n");
 }
 

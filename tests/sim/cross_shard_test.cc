@@ -207,6 +207,7 @@ TEST_P(CrossShard, AFrozenExecutorNeitherKeepsItsLocksNorRunsTwice) {
 }
 
 TEST_P(CrossShard, ALockIsRecoveredWhileAHandoverWaits) {
+    do_without_backing();  // with it, a handover needs only a majority
     x_ = std::ranges::min(keys_of({1, 2, 4}, 20), {}, key_slot);
     y_ = std::ranges::max(keys_of({2, 4, 3}, 20), {}, key_slot);
     move_ = fmt::format("LMOVE {} {} LEFT LEFT", x_, y_);

@@ -22,6 +22,7 @@ class SeveralCommands : public SimClusterFixture {
 };
 
 TEST_F(SeveralCommands, ATransactionReadsFromAQuorum) {
+    do_without_backing();  // or machine 1 fetches the key as soon as it takes over
     form(3);
     const std::string key = keys_of({0, 1, 2}, 1)[0], read = "MULTI\r\nGET " + key + "\r\nEXEC";
     call(0, "SET " + key + " old");

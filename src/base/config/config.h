@@ -59,7 +59,8 @@ struct LiveSettings {
     Live<bool> cluster_enabled{false};                    // fixed after load, as the next
     Live<int> read_consistency{1}, write_consistency{1};  // Consistency of base/config/consistency.h
     Live<int> sibling_policy{1};                          // SiblingPolicy, likewise
-    Live<bool> sloppy_quorum{true}, read_leases{true}, cluster_redirect{false};
+    Live<int> sloppy_quorum{1};                           // SloppyQuorum, likewise
+    Live<bool> read_leases{true}, cluster_redirect{false};
     Live<bool> linearizable_read_leases{false};
     Live<int64_t> cluster_client_port{0};  // fixed after load; 0: none
     Live<int> endpoint_type{static_cast<int>(EndpointType::ip)};

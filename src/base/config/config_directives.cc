@@ -26,6 +26,7 @@ constexpr std::array<Choice, kCount> numbered(const std::array<std::string_view,
 
 constexpr auto kConsistencyLevels = numbered(kConsistencyNames);
 constexpr auto kSiblingPolicies = numbered(kSiblingPolicyNames);
+constexpr auto kSloppyQuorums = numbered(kSloppyQuorumNames);
 // The words stand in the order in which Redis' error messages list them.
 constexpr Choice kKeyspaceScopes[] = {{"cluster", static_cast<int>(KeyspaceScope::cluster)},
                                       {"node", static_cast<int>(KeyspaceScope::node)}};
@@ -335,7 +336,7 @@ constexpr Directive kDirectives[] = {
     yes_no("cluster-linearizable", "no").fixed(),
     choice("read-consistency", "quorum", kConsistencyLevels).live(&LiveSettings::read_consistency),
     choice("write-consistency", "quorum", kConsistencyLevels).live(&LiveSettings::write_consistency),
-    yes_no("sloppy-quorum", "yes").live(&LiveSettings::sloppy_quorum),
+    choice("sloppy-quorum", "auto", kSloppyQuorums).live(&LiveSettings::sloppy_quorum),
     yes_no("read-leases", "yes").live(&LiveSettings::read_leases),
     yes_no("linearizable-read-leases", "no").live(&LiveSettings::linearizable_read_leases),
     integer("cluster-client-port", "0", 0, 65535).fixed().live(&LiveSettings::cluster_client_port),

@@ -24,12 +24,18 @@ std::optional<Consistency> consistency_named(std::string_view word) {
 std::optional<SiblingPolicy> sibling_policy_named(std::string_view word) {
     return named<SiblingPolicy>(kSiblingPolicyNames, word);
 }
+std::optional<SloppyQuorum> sloppy_quorum_named(std::string_view word) {
+    return named<SloppyQuorum>(kSloppyQuorumNames, word);
+}
 
 std::string_view name_of(Consistency level) {
     return kConsistencyNames[static_cast<size_t>(level)];
 }
 std::string_view name_of(SiblingPolicy policy) {
     return kSiblingPolicyNames[static_cast<size_t>(policy)];
+}
+std::string_view name_of(SloppyQuorum choice) {
+    return kSloppyQuorumNames[static_cast<size_t>(choice)];
 }
 
 Consistency stronger(Consistency a, Consistency b) {

@@ -38,6 +38,9 @@ std::string word_of(Consistency level) {
 std::string word_of(SiblingPolicy policy) {
     return std::string(name_of(policy));
 }
+std::string word_of(SloppyQuorum choice) {
+    return std::string(name_of(choice));
+}
 std::string word_of(bool value) {
     return value ? "yes" : "no";
 }
@@ -69,7 +72,7 @@ constexpr Option option(std::string_view name) {
 constexpr Option kOptions[] = {
     option<&KeyPolicy::read, consistency_named>("read="),
     option<&KeyPolicy::write, consistency_named>("write="),
-    option<&KeyPolicy::sloppy, yes_or_no>("sloppy="),
+    option<&KeyPolicy::sloppy, sloppy_quorum_named>("sloppy="),
     option<&KeyPolicy::strict, yes_or_no>("strict="),
     option<&KeyPolicy::siblings, sibling_policy_named>("siblings="),
     option<&KeyPolicy::max_entry_bytes, entry_bytes>("max-entry="),

@@ -1,6 +1,6 @@
 // What the directive key-policy says of keys by their prefix, in place of what other directives say of all:
 //
-//   key-policy PREFIX [read=LEVEL] [write=LEVEL] [sloppy=yes|no] [strict=yes|no] [siblings=POLICY]
+//   key-policy PREFIX [read=LEVEL] [write=LEVEL] [sloppy=auto|yes|no] [strict=yes|no] [siblings=POLICY]
 //                     [max-entry=MEMORY] [replication-factor=N] [PREFIX ...]
 //
 // Thread rule: immutable once parsed.
@@ -22,7 +22,7 @@ namespace torc {
 struct KeyPolicy {
     std::string prefix;
     std::optional<Consistency> read, write;
-    std::optional<bool> sloppy;  // as sloppy-quorum
+    std::optional<SloppyQuorum> sloppy;  // as sloppy-quorum
     std::optional<SiblingPolicy> siblings;
     std::optional<int64_t> max_entry_bytes;
     /// A write is decided only by who has read the key from a majority of its owners, and stand-ins don't

@@ -189,7 +189,7 @@ void MemberTable::outbid(uint64_t incarnation) {
     self_.incarnation = std::min(std::max(self_.incarnation, incarnation) + 1, kHighestIncarnation);
     // Others decided for it meanwhile. The refutation itself says that it has to catch up: in facts that
     // still called its shards settled they would leave deciding to it at once.
-    self_.unsettled.assign(kShardSetBytes, '\xff');
+    if (!stays_in_sync) self_.unsettled.assign(kShardSetBytes, '\xff');
     self_changed_ = true;
 }
 

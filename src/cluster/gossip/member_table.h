@@ -77,8 +77,9 @@ class MemberTable {
     /// As if it had never been forgotten.
     void welcome(NodeId id) { forgotten_.erase(id); }
     /// Somebody believes this node dead in `incarnation`, or ascribes that incarnation to it. From then on,
-    /// till the owner says otherwise, its facts call all its shards unsettled.
+    /// till the owner says otherwise, its facts call all its shards unsettled, unless `stays_in_sync`.
     void outbid(uint64_t incarnation);
+    bool stays_in_sync = false;
     /// Tells the owner what changed, and that it did.
     void change_liveness(MemberRecord& record, Liveness liveness, Now now, const std::string& why);
 

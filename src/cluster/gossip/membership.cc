@@ -271,6 +271,10 @@ void Membership::update_self(const MemberFacts& facts) {
     impl_->settle();
 }
 
+void Membership::stay_in_sync_if_suspected(bool stays) {
+    impl_->table.stays_in_sync = stays;
+}
+
 void Membership::leave(Now now) {
     impl_->observe(now);
     impl_->table.leave();

@@ -101,6 +101,8 @@ class Membership {
     void remember(const MemberFacts& facts, Now now);
     /// Changes what we say of ourselves; id, incarnation and version are ours to keep.
     void update_self(const MemberFacts& facts);
+    /// While set, this node refutes a suspicion without saying that it must catch up.
+    void stay_in_sync_if_suspected(bool stays);
     /// This node leaves for good: says so to all.
     void leave(Now now);
     /// Out of the list, and its gossip is ignored until it's started anew, or welcome.

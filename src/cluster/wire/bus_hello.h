@@ -26,7 +26,7 @@ namespace torc {
 
 inline constexpr uint32_t kBusMagic = 0x43524f54;  // "TORC"
 inline constexpr uint16_t kBusVersionMin = 1;
-inline constexpr uint16_t kBusVersionMax = 10;
+inline constexpr uint16_t kBusVersionMax = 11;
 /// An older peer can't read a ring that lets one node coordinate (Coordinators::one).
 inline constexpr uint16_t kBusVersionOneCoordinator = 7;
 /// Older nodes can't read a ring with spares or with Coordinators::all, and don't wait for a switch.

@@ -197,8 +197,8 @@ constexpr CommandSpec adding(std::string_view name, int arity, CommandFn run) {
 constexpr CommandSpec kCommands[] = {
     on_write({"bf.reserve", -4, kWriteFlags, kWriteFast, kReadsAndInserts, reserve}, kNoEvents,
              replicate_creation),
-    adding("bf.add", 3, add),
-    adding("bf.madd", -3, madd),
+    blind<Blindness::adds>(adding("bf.add", 3, add)),
+    blind<Blindness::adds>(adding("bf.madd", -3, madd)),
     adding("bf.insert", -4, insert),
     {"bf.exists", 3, kReadFlags, kReadFast, kReads, exists},
     {"bf.mexists", -3, kReadFlags, kReadFast, kReads, mexists},

@@ -92,8 +92,9 @@ constexpr uint64_t kReadFast = kCatRead | kCatString | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
     {"torc.get", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kReads, json_command<get>},
-    on_write({"torc.set", -5, kWrite | kDenyOom, kCatWrite | kCatString | kCatSlow, kUpdates, json_command<set>},
-             overwriting({'$', "set"}), replicate_values),
+    blind<Blindness::overwrites>(on_write(
+        {"torc.set", -5, kWrite | kDenyOom, kCatWrite | kCatString | kCatSlow, kUpdates, json_command<set>},
+        overwriting({'$', "set"}), replicate_values)),
     {"torc.siblings", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kCounts, siblings},
     with_secrets({"torc.with",
                   -2,

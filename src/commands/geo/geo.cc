@@ -465,7 +465,8 @@ constexpr uint64_t kReadSlow = kCatRead | kCatGeo | kCatSlow;
 constexpr uint64_t kWriteSlow = kCatWrite | kCatGeo | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"geoadd", -5, kStores, kWriteSlow, kUpdates, geoadd}, {'z', "zadd"}, replicate_verbatim),
+    blind_if(adds_without_options, on_write({"geoadd", -5, kStores, kWriteSlow, kUpdates, geoadd},
+                                            {'z', "zadd"}, replicate_verbatim)),
     {"geodist", -4, kReadonly, kReadSlow, kReads, geodist},
     {"geohash", -2, kReadonly, kReadSlow, kReads, geohash},
     {"geopos", -2, kReadonly, kReadSlow, kReads, geopos},

@@ -243,12 +243,12 @@ constexpr CommandSpec kCommands[] = {
     {"hkeys", 2, kReadonly, kReadSlow, kReads, hkeys},
     {"hlen", 2, kReadonly | kFast, kReadFast, kMeasures, hlen},
     with_prefetch({"hmget", -3, kReadonly | kFast, kReadFast, kReads, hmget}, prefetch_field),
-    on_write(
+    blind<Blindness::adds>(on_write(
         with_prefetch({"hmset", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, hmset}, prefetch_field),
-        {'h', "hset"}, replicate_pairs),
-    on_write(
+        {'h', "hset"}, replicate_pairs)),
+    blind<Blindness::adds>(on_write(
         with_prefetch({"hset", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, hset}, prefetch_field),
-        {'h', "hset"}, replicate_pairs),
+        {'h', "hset"}, replicate_pairs)),
     on_write(
         with_prefetch({"hsetnx", 4, kWrite | kDenyOom | kFast, kWriteFast, kInserts, hsetnx}, prefetch_field),
         {'h', "hset"}, replicate_pairs),

@@ -145,8 +145,9 @@ constexpr KeySpec kTargetAndSources[] = {
 constexpr uint64_t kCategory = kCatHyperLogLog;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"pfadd", -2, kWrite | kDenyOom | kFast, kCatWrite | kCategory | kCatFast, kInserts, pfadd},
-             {'$', "pfadd"}, replicate_registers),
+    blind<Blindness::adds>(
+        on_write({"pfadd", -2, kWrite | kDenyOom | kFast, kCatWrite | kCategory | kCatFast, kInserts, pfadd},
+                 {'$', "pfadd"}, replicate_registers)),
     {"pfcount", -2, kReadonly | kMayReplicate, kCatRead | kCategory | kCatSlow, kCounts, pfcount},
     on_write({"pfmerge", -2, kWrite | kDenyOom, kCatWrite | kCategory | kCatSlow, kTargetAndSources, pfmerge},
              {'$', "pfadd"}, replicate_values),

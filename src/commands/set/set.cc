@@ -195,9 +195,9 @@ constexpr uint64_t kReadSlow = kCatRead | kCatSet | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatSet | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write(
+    blind<Blindness::adds>(on_write(
         with_prefetch({"sadd", -3, kWrite | kDenyOom | kFast, kWriteFast, kInserts, sadd}, prefetch_member),
-        {'s', "sadd"}, replicate_verbatim),
+        {'s', "sadd"}, replicate_verbatim)),
     {"scard", 2, kReadonly | kFast, kReadFast, kMeasures, scard},
     with_prefetch({"sismember", 3, kReadonly | kFast, kReadFast, kMeasures, sismember}, prefetch_member),
     {"smembers", 2, kReadonly, kReadSlow, kReads, smembers},

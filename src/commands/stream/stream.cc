@@ -433,9 +433,10 @@ constexpr uint64_t kReadSlow = kCatRead | kCatStream | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    restated(on_write({"xadd", -5, kWrite | kDenyOom | kFast, kWriteFast, kAdds, xadd}, {'t', kNoEvent},
-                      replicate_xadd),
-             replicate_xadd),
+    blind_if(adds_without_options,
+             restated(on_write({"xadd", -5, kWrite | kDenyOom | kFast, kWriteFast, kAdds, xadd},
+                               {'t', kNoEvent}, replicate_xadd),
+                      replicate_xadd)),
     on_write({"xdel", -3, kWrite | kFast, kWriteFast, kDeletes, xdel}, {'t', "xdel"}, replicate_verbatim),
     {"xlen", 2, kReadonly | kFast, kCatRead | kCatStream | kCatFast, kMeasures, xlen},
     {"xrange", -4, kReadonly, kReadSlow, kReads, xrange},

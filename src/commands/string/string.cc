@@ -305,6 +305,14 @@ void getex_events(const KeyEvents& events) {
     events.emit_each(args.size() > 2 && word_is(args[2], "persist") ? "persist" : "expire");
 }
 
+/// A SET is blind if its only option is an expiry.
+Blindness set_blindness(Args args) {
+    const auto is_option = [args](std::string_view name) { return word_is(args[3], name); };
+    constexpr std::string_view kExpiries[] = {"ex", "px", "exat", "pxat"};
+    const bool is_plain = args.size() == 3 || (args.size() == 5 && std::ranges::any_of(kExpiries, is_option));
+    return is_plain ? Blindness::overwrites : Blindness::none;
+}
+
 constexpr KeySpec kReadsMany[] = {{.flags = kKeyRO | kKeyAccess, .last_key = -1}};
 constexpr KeySpec kCreates[] = {{.flags = kKeyOW | kKeyInsert}};
 constexpr KeySpec kOverwritesMany[] = {{.flags = kKeyOW | kKeyUpdate, .last_key = -1, .step = 2}};
@@ -332,17 +340,18 @@ constexpr CommandSpec kCommands[] = {
              overwriting({'$', "set"}), replicate_values),
     on_cluster({"mget", -2, kReadonly | kFast, kReadFast, kReadsMany, mget}, Spread::by_keys,
                GatherKind::elements),
-    on_cluster(on_write({"mset", -3, kWrite | kDenyOom, kWriteSlow, kOverwritesMany, mset},
-                        overwriting({'$', "set"}), replicate_values),
-               Spread::by_keys, GatherKind::ok),
-    on_write({"msetnx", -3, kWrite | kDenyOom, kWriteSlow, kInsertsMany, msetnx},
-             overwriting({'$', "set"}), replicate_values),
-    on_write({"psetex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, psetex},
-             overwriting({'$', setex_events}), replicate_values),
-    on_write({"set", -3, kWrite | kDenyOom, kWriteSlow, kSets, set, {}, set_keys},
-             overwriting({'$', set_events}), replicate_values),
-    on_write({"setex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, setex},
-             overwriting({'$', setex_events}), replicate_values),
+    blind<Blindness::overwrites>(
+        on_cluster(on_write({"mset", -3, kWrite | kDenyOom, kWriteSlow, kOverwritesMany, mset},
+                            overwriting({'$', "set"}), replicate_values),
+                   Spread::by_keys, GatherKind::ok)),
+    on_write({"msetnx", -3, kWrite | kDenyOom, kWriteSlow, kInsertsMany, msetnx}, overwriting({'$', "set"}),
+             replicate_values),
+    blind<Blindness::overwrites>(on_write({"psetex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, psetex},
+                                          overwriting({'$', setex_events}), replicate_values)),
+    blind_if(set_blindness, on_write({"set", -3, kWrite | kDenyOom, kWriteSlow, kSets, set, {}, set_keys},
+                                     overwriting({'$', set_events}), replicate_values)),
+    blind<Blindness::overwrites>(on_write({"setex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, setex},
+                                          overwriting({'$', setex_events}), replicate_values)),
     on_write({"setnx", 3, kWrite | kDenyOom | kFast, kWriteFast, kCreates, setnx}, {'$', "set"},
              replicate_values),
     on_write({"setrange", 4, kWrite | kDenyOom, kWriteSlow, kUpdates, setrange}, {'$', "setrange"},

@@ -274,9 +274,10 @@ constexpr uint64_t kReadFast = kCatRead | kCatSortedSet | kCatFast;
 constexpr uint64_t kWriteFast = kCatWrite | kCatSortedSet | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write(
-        with_prefetch({"zadd", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, zadd}, prefetch_addition),
-        {'z', zadd_events}, replicate_verbatim),
+    blind_if(adds_without_options,
+             on_write(with_prefetch({"zadd", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, zadd},
+                                    prefetch_addition),
+                      {'z', zadd_events}, replicate_verbatim)),
     {"zcard", 2, kReadonly | kFast, kReadFast, kMeasures, zcard},
     on_write(with_prefetch({"zincrby", 4, kWrite | kDenyOom | kFast, kWriteFast, kReadsAndUpdates, zincrby},
                            prefetch_increment),

@@ -27,6 +27,7 @@ enum class ControlFrame : uint8_t {
     databases_enabled = 9,
     step_report = 10,
     join_refusal = 11,
+    backing = 12,
     disk_report = 20,
     clock = 30,
     founding = 31,
@@ -77,6 +78,11 @@ class ControlLinks {
     /// True if all linked peers and all other members of the ring have at least this bus version. A member
     /// that is down counts with the version of its last link, and as older if it has had none.
     bool all_speak(uint16_t version, const RingState& ring, NodeId self) const;
+    /// True if the peer's last link had a lower bus version. False if it has had none.
+    bool was_older_than(NodeId peer, uint16_t version) const {
+        const auto last = last_versions_.find(peer);
+        return last != last_versions_.end() && last->second < version;
+    }
     Ports ports(NodeId peer) const { return ports_.contains(peer) ? ports_.at(peer) : Ports(); }
 
   private:

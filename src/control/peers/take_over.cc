@@ -95,8 +95,19 @@ void TakeOver::forget_ceded(const Topology& topology, int64_t now_ms) {
 
 // ---- who claims
 
-/// Has every other owner ceded the shard, or is it down?
+/// A replica that has ceded the shard stops coordinating it, and backs no other node. So the claimant must
+/// not wait for a silent one.
+bool TakeOver::has_local_majority(const Topology& topology, ShardId shard) const {
+    int lead = 0;
+    for (const NodeId owner : topology.ring->owners(shard))
+        if (topology.ring->state().member(owner)->datacenter == cluster_.datacenter)
+            lead += owner == cluster_.self || claim_.answered.contains(owner) ? 1 : -1;
+    return lead > 0;
+}
+
+/// Has every other owner ceded the shard, or is it down? With backing, a majority is enough.
 bool TakeOver::stands(const Topology& topology, ShardId shard, int64_t now_ms) const {
+    if (cluster_.promises.is_on() && has_local_majority(topology, shard)) return true;
     return std::ranges::all_of(topology.ring->owners(shard), [&](NodeId owner) {
         if (owner == cluster_.self || claim_.answered.contains(owner)) return true;
         const Peer* peer = topology.peer(owner);

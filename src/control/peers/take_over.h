@@ -19,9 +19,9 @@
 // shards: else the others would leave deciding to one that decides nothing, for as long as they take gossip
 // for old.
 //
-// What the stand-in decided last may be on its way: for a while the claimer asks all live owners before it
-// decides (Coordinator::trusts_own_copy). An owner that can't be reached but isn't down holds a claim up;
-// until then its shards are decided by whoever did before, so nothing waits for it.
+// With backing (backing.h), the claim only moves the plans, and stands once a majority has answered. Without
+// it, the fallback coordinator's last writes may be on their way, so for a while the claimant reads all live
+// owners before it writes (ShardPlans::is_preferred_coordinator).
 //
 // Claim: u8 1, u64 number, u64 actor, u64 ring epoch, 128 bytes of shard bits, all that the sender decides or
 // would decide (a later claim replaces an earlier one). Ack: u8 2, u64 number, u64 the claimer's actor.
@@ -88,6 +88,7 @@ class TakeOver {
     void forget_ceded(const Topology& topology, int64_t now_ms);
     void claim(const Topology& topology, int64_t now_ms);
     void on_claim(NodeId from, const Ceded& claimed, uint64_t epoch, int64_t now_ms);
+    bool has_local_majority(const Topology& topology, ShardId shard) const;
     bool stands(const Topology& topology, ShardId shard, int64_t now_ms) const;
     void send(NodeId to, std::string payload) { outgoing_.push_back({to, std::move(payload)}); }
 

@@ -204,9 +204,10 @@ void RingDriver::tend_move() {
         log_notice("The coming owners are in sync: they get a vote in their groups");
     } else if (is_complete) {
         // The present replicas have heard of the move by now. The next ones know nothing of their read
-        // leases.
+        // leases and their backing.
+        static_assert(BackingPromises::kShortPromiseMs >= ReadLeases::kPromiseMs);
         if (std::exchange(complete_in_epoch_, ring.epoch) != ring.epoch) complete_since_ms_ = ms;
-        if (ms < complete_since_ms_ + ReadLeases::kPromiseMs) return;
+        if (ms < complete_since_ms_ + BackingPromises::kShortPromiseMs) return;
         step.kind = RingStep::Kind::finish;
         log_notice("All moving shards have been transferred: finishing epoch {}", ring.epoch);
     } else if (ring.move->adds_owner() && ms - gone_since_ms > kGiveUpJoinerMs) {

@@ -103,14 +103,14 @@ bool ClusterCore::seen_by_all(uint64_t version) const {
     return std::ranges::all_of(seen_, [version](const auto& seen) { return seen.second >= version; });
 }
 
-void ClusterCore::set_incarnation(uint64_t incarnation) {
+void ClusterCore::set_incarnation(uint64_t incarnation, bool has_missed_nothing) {
     bool doubted = false;
     {
         std::lock_guard guard(mutex_);
         doubted = incarnation_ != 0 && incarnation > incarnation_ && topology_->ring->state().members.size() > 1;
         incarnation_ = incarnation;
     }
-    if (!doubted) return;
+    if (!doubted || has_missed_nothing) return;
     doubts_heard_.fetch_add(1, std::memory_order_acq_rel);
     unsettle_all();
 }
@@ -152,6 +152,7 @@ void ClusterCore::unsettle(ShardId shard) {
     taken_[shard / 64].fetch_and(~(1ULL << (shard % 64)), std::memory_order_acq_rel);
     settled_[shard / 64].fetch_and(~(1ULL << (shard % 64)), std::memory_order_acq_rel);
     leases.unverify(ShardSet().set(shard));
+    backers.void_fetches(ShardSet().set(shard));
 }
 
 void ClusterCore::unsettle_all() {
@@ -160,6 +161,7 @@ void ClusterCore::unsettle_all() {
     for (auto& word : taken_) word.store(0, std::memory_order_release);
     for (auto& word : settled_) word.store(0, std::memory_order_release);
     leases.unverify(~ShardSet());
+    backers.void_fetches(~ShardSet());
 }
 
 void ClusterCore::give_up_shards() {

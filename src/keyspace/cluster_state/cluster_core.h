@@ -19,6 +19,8 @@
 #include "cluster/ring/ring.h"
 #include "cluster/wire/shard_set.h"
 #include "keyspace/cluster_state/actor_history.h"
+#include "keyspace/cluster_state/backing_answers.h"
+#include "keyspace/cluster_state/backing_promises.h"
 #include "keyspace/cluster_state/cell_transfers.h"
 #include "keyspace/cluster_state/database_sizes.h"
 #include "keyspace/cluster_state/deadline_extensions.h"
@@ -207,6 +209,8 @@ class ClusterCore {
     ActorHistory actors;
     WriteSources sources;
     ReadLeases leases;
+    BackingPromises promises{self, actor};
+    BackingAnswers backers{self, actor};
     DoubtedNodes doubted;
     LoopActivity loops;
     ScriptKills script_kills;
@@ -286,8 +290,9 @@ class ClusterCore {
     void set_gathered() { gathered_.store(true, std::memory_order_release); }
 
     // ---- was this node held for down (doubted_nodes.h)?
-    /// What it says of itself now. A higher one than before: it had been.
-    void set_incarnation(uint64_t incarnation);
+    /// What it says of itself now. A higher one than before: it had been, and must catch up unless it has
+    /// missed nothing.
+    void set_incarnation(uint64_t incarnation, bool has_missed_nothing = false);
     /// Somebody did, in this incarnation; the control plane has to refute it.
     void hear_doubt(uint64_t incarnation);
     uint64_t heard_doubt_of() const { return heard_doubt_of_.load(std::memory_order_acquire); }

@@ -127,6 +127,20 @@ void make_shard_plan(ShardPlan& plan, const Topology& topology, const ClusterCor
                     });
 }
 
+std::map<NodeId, ShardSet> shards_by_coordinator(const Topology& topology, const ClusterCore& cluster) {
+    std::map<NodeId, ShardSet> shards;
+    ShardPlan plan;
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        plan.replicas.clear();
+        for (const NodeId id : topology.ring->owners(shard))
+            plan.replicas.emplace_back(replica_of(topology, cluster, id, shard)).owner = true;
+        plan.owners = plan.replicas.size();
+        if (const int best = best_coordinator(plan); best >= 0)
+            shards[plan.replicas[static_cast<size_t>(best)].id].set(shard);
+    }
+    return shards;
+}
+
 bool ShardPlan::ceded_to_earlier(NodeId node) const {
     const auto at = std::ranges::find(replicas, node, &Replica::id);
     return at != replicas.end() && at->ceded && self_owns() && at - replicas.begin() < self;

@@ -5,6 +5,7 @@
 #include <bit>
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "base/config/consistency.h"
@@ -26,6 +27,9 @@ struct Replica {
     DiskState disk = DiskState::healthy;
     uint16_t datacenter = 0;
     int64_t ping_ms = 0;
+
+    /// False if a comparison with it may take long or fail.
+    bool is_quick_to_compare() const { return self || (alive && settled && disk == DiskState::healthy); }
     friend bool operator==(const Replica&, const Replica&) = default;
 };
 
@@ -74,6 +78,9 @@ NodeId shown_owner(const Topology& topology, const ClusterCore& cluster, ShardId
 /// decides for the shard, whether it keeps them or not: that's to be asked of the plan for kAllOwners.
 void make_shard_plan(ShardPlan& plan, const Topology& topology, const ClusterCore& cluster, ShardId shard,
                      Copies copies = kAllOwners);
+
+/// The coordinators of all plans, each with its shards.
+std::map<NodeId, ShardSet> shards_by_coordinator(const Topology& topology, const ClusterCore& cluster);
 
 /// How many of which replicas must have answered.
 class Quorum {

@@ -6,15 +6,17 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "commands/command.h"
 #include "keyspace/cluster_state/transaction_state.h"
 
 namespace torc {
 
-/// For a leaderless lock. Both times are cluster time.
+/// For a leaderless lock. Both times are cluster time. A lock from the future has an unknown age, because
+/// that time was set back.
 inline bool may_have_lapsed(int64_t locked_ms, int64_t now_ms) {
-    return now_ms - locked_ms >= LapsedLocks::kLapseMs;
+    return std::abs(now_ms - locked_ms) >= LapsedLocks::kLapseMs;
 }
 
 /// True for a command that overwrites and removes nothing, as far as it is known. It still applies to an

@@ -48,11 +48,12 @@ class ConsistencyLevels {
         if (state.policy) return write ? state.policy->write : state.policy->read;
         return static_cast<Consistency>((write ? live_.write_consistency : live_.read_consistency).load());
     }
-    /// True if fallback replicas count towards the write's quorum.
-    bool sloppy(const ClientCore& client) const {
+    SloppyQuorum sloppy_quorum(const ClientCore& client) const {
         if (client.cluster.policy) return client.cluster.policy->sloppy;
-        return live_.sloppy_quorum.load(std::memory_order_relaxed);
+        return static_cast<SloppyQuorum>(live_.sloppy_quorum.load(std::memory_order_relaxed));
     }
+    /// True if fallback replicas count towards the quorum of some writes to the command's keys.
+    bool sloppy(const ClientCore& client) const { return sloppy_quorum(client) != SloppyQuorum::no; }
     /// True if the write must read from a quorum first.
     static bool strict(const ClientCore& client) {
         return client.cluster.policy && client.cluster.policy->strict;

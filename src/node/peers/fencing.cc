@@ -57,6 +57,29 @@ BusStatus Fencing::verdict(PeerLink& link, uint64_t epoch, MergeReason reason) c
     return is_fenced(link) ? BusStatus::doubted : BusStatus::done;
 }
 
+bool Fencing::backs(NodeId writer, const ShardSet& shards) const {
+    bool backs_all = true;
+    for_each_shard(shards, [&](ShardId shard) { backs_all &= backs(writer, shard); });
+    return backs_all;
+}
+
+/// Nobody fetches from a new replica until the move has ended. After a restart, one that lacks the final ring
+/// would back a node that lacks it too. So it acknowledges no write of that ring before it has the ring
+/// itself.
+bool Fencing::is_gaining_shards() const {
+    const RingTable& ring = plans_.ring();
+    return cluster_.promises.is_on() && (ring.next_owned(cluster_.self) & ~ring.owned(cluster_.self)).any();
+}
+
+/// Each datacenter has a coordinator of its own, and a fallback replica acknowledges anybody.
+bool Fencing::needs_no_backing(NodeId writer, ShardId shard) const {
+    const Peer* const peer = plans_.topology().peer(writer);
+    const RingTable& ring = plans_.ring();
+    return (peer != nullptr && peer->datacenter != cluster_.datacenter) ||
+           (!ring.owns(cluster_.self, shard) && !ring.will_own(cluster_.self, shard)) ||
+           mutant("unbacked-write-acknowledged");
+}
+
 void Fencing::check_gc_epoch(PeerLink& link, BusFrameReader& reader) {
     ReapingRounds& rounds = *cluster_.rounds;
     BusFrameReader rest = reader;

@@ -1,6 +1,8 @@
 // Decides whose writes count. A replica doesn't acknowledge a write if its coordinator
 //
-//   - was declared down, and may not know it yet (keyspace/cluster_state/doubted_nodes.h),
+//   - isn't the node that it backs (docs/internals/backing.md),
+//   - on a ring without backing, was declared down and may not know it yet
+//     (keyspace/cluster_state/doubted_nodes.h),
 //   - counted its quorum by an older ring, or
 //   - is below the minimum GC epoch, so that its copies may predate purged tombstones
 //     (keyspace/cluster_state/reaping_rounds.h).
@@ -49,6 +51,24 @@ class Fencing {
     /// shard is locked or later: a successor of the sender that reads the key afterwards sees the merge.
     BusStatus verdict(PeerLink& link, uint64_t epoch, MergeReason reason) const;
 
+    // ---- backing
+    /// True if this replica may acknowledge a write of that node, which may be this one. Call it after the
+    /// write is stored: the next node that it backs then fetches the write.
+    bool backs(NodeId writer, ShardId shard) const {
+        const NodeId backed = cluster_.promises.backed(shard);
+        return backed == writer || backed == BackingPromises::kAnybody || needs_no_backing(writer, shard);
+    }
+    bool backs(NodeId writer, const ShardSet& shards) const;
+    /// verdict() for a merge that is stored. `shards` is a ShardId or a ShardSet.
+    template <class Shards>
+    BusStatus final_verdict(PeerLink& link, uint64_t epoch, MergeReason reason, const Shards& shards) const {
+        const BusStatus status = verdict(link, epoch, reason);
+        const bool is_judged = status == BusStatus::done && reason == MergeReason::write;
+        if (is_judged && __builtin_expect(epoch > plans_.ring().epoch(), 0) && is_gaining_shards())
+            return BusStatus::doubted;
+        return is_judged && !backs(link.peer, shards) ? BusStatus::doubted : status;
+    }
+
     // ---- GC epochs
     /// Takes the GC epoch off the front of a frame, and sets the link's `is_below_gc_epoch`.
     void check_gc_epoch(PeerLink& link, BusFrameReader& reader);
@@ -58,6 +78,8 @@ class Fencing {
   private:
     void announce(PeerLink& link, NodeId node, uint64_t incarnation);
     bool is_fenced(PeerLink& link) const;
+    bool is_gaining_shards() const;
+    bool needs_no_backing(NodeId writer, ShardId shard) const;
 
     ClusterCore& cluster_;
     const ShardPlans& plans_;

@@ -28,7 +28,9 @@ int64_t LeaseHolder::read_clocks_ms() {
 bool LeaseHolder::covers(SlotId slot, int64_t now_ms) {
     const ShardId shard = shard_of(slot);
     const ShardPlan& plan = plans_.plan(shard);
-    if (!plan.all_near || plan.owners < 2 || !cluster_.settled(shard)) return false;
+    if (!plan.all_near || plan.owners < 2 ||
+        own_copy_.need_of(shard, Use::read, Consistency::quorum) != Need::digests)
+        return false;
     ReadLeases& leases = cluster_.leases;
     note_demand(now_ms);
     const std::optional<int64_t> since_ms = held_since_ms(plan);

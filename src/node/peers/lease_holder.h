@@ -11,17 +11,19 @@
 #include "node/peers/consistency_levels.h"
 #include "node/peers/lease_clock.h"
 #include "node/peers/lease_grantor.h"
+#include "node/peers/own_copy.h"
 
 namespace torc {
 
 class LeaseHolder {
   public:
     LeaseHolder(ClusterCore& cluster, const LiveSettings& live, const NodeClock& clock, ShardPlans& plans,
-                PeerLinks& links, LeaseGrantor& own_grantor)
+                OwnCopy& own_copy, PeerLinks& links, LeaseGrantor& own_grantor)
         : cluster_(cluster),
           live_(live),
           clock_(clock),
           plans_(plans),
+          own_copy_(own_copy),
           links_(links),
           own_grantor_(own_grantor) {}
 
@@ -65,6 +67,7 @@ class LeaseHolder {
     const LiveSettings& live_;
     LeaseClock clock_;
     ShardPlans& plans_;
+    OwnCopy& own_copy_;
     PeerLinks& links_;
     LeaseGrantor& own_grantor_;
     ReadLeases::Held held_;

@@ -20,6 +20,7 @@
 #include "node/peers/loop_clock.h"
 #include "node/peers/lsn_sync.h"
 #include "node/peers/metadata_sync.h"
+#include "node/peers/own_copy.h"
 #include "node/peers/peer_links.h"
 #include "node/peers/pending_ops.h"
 #include "node/peers/script_relay.h"
@@ -62,6 +63,7 @@ struct PeerLayer {
     LocalReplica local;
     LoopClock clock;
     ShardPlans plans;
+    OwnCopy own_copy;
     ConsistencyLevels levels;
     LsnSync lsns;
     PeerLinks links;

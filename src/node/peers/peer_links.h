@@ -37,6 +37,7 @@ struct PeerLink {
     std::string frame;  // not yet handed to the socket
     bool is_frame_awaited = false;
     int64_t sent_ms = INT64_MIN / 2;  // monotonic: when send_frames() last sent a frame
+    int64_t received_ms = 0;          // monotonic: when the last frame arrived
 
     /// The acknowledgement at the frame's end, which the next one may extend (AckMessage::more).
     struct LastAck {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bus/bus_message.h"
+#include "cluster/wire/slots.h"
 
 namespace torc {
 
@@ -54,6 +55,12 @@ Copies ShardPlans::copies_of(std::string_view changes) const {
     return copies;
 }
 
+ShardSet ShardPlans::shards_of(std::string_view changes) {
+    ShardSet shards;
+    while (const auto change = next_change(changes)) shards.set(shard_of(key_slot(change->key)));
+    return shards;
+}
+
 bool ShardPlans::has_others(ShardId shard) {
     const ShardPlan& replicas = plan(shard);
     return replicas.owners > (replicas.self_owns() ? 1U : 0U);
@@ -61,7 +68,7 @@ bool ShardPlans::has_others(ShardId shard) {
 
 uint64_t ShardPlans::min_stream_sequence(ShardId shard) {
     // Each datacenter has a coordinator of its own, and only one of them is first in the ring.
-    if (plan(shard).self == 0 && trusts_own_copy(shard)) return 0;
+    if (plan(shard).self == 0 && is_preferred_coordinator(shard)) return 0;
     return (cluster_.self % 0xffff + 1) << 32;
 }
 

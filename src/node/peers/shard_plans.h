@@ -62,13 +62,15 @@ class ShardPlans {
     }
     /// The largest number of copies among the keys of these changes.
     Copies copies_of(std::string_view changes) const;
+    /// The shards of these changes.
+    static ShardSet shards_of(std::string_view changes);
     /// True if the shard has a replica on another node.
     bool has_others(ShardId shard);
 
-    /// True if this node may coordinate from its own copy alone. It must be the shard's preferred
-    /// coordinator, and have been so for long enough that a fallback coordinator's writes have arrived.
-    bool trusts_own_copy(ShardId shard) { return trusts_own_copy(plan(shard), shard); }
-    bool trusts_own_copy(const ShardPlan& plan, ShardId shard) const {
+    /// True if this node is the shard's first replica, and has coordinated it for long enough that a fallback
+    /// coordinator's writes have arrived. Whether it may rely on its copy is for own_copy.h to say.
+    bool is_preferred_coordinator(ShardId shard) { return is_preferred_coordinator(plan(shard), shard); }
+    bool is_preferred_coordinator(const ShardPlan& plan, ShardId shard) const {
         return plan.self_owns() && plan.self == plan.first && plan.best == plan.self && is_handed_over(shard);
     }
     /// True if this node has taken the shard, and the fallback coordinator must have noticed by now.
@@ -80,9 +82,8 @@ class ShardPlans {
         return __builtin_expect(clock_.now_ms() < last_reassigned_ms_ + within_ms, 0) &&
                clock_.now_ms() < reassigned_ms_[shard] + within_ms;
     }
-    /// False while coordination of the shard moves to or from this node. Its deletions of expired keys would
-    /// race with the other coordinator's writes.
-    bool may_expire(ShardId shard) const {
+    /// False while coordination of the shard moves to or from this node.
+    bool has_taken(ShardId shard) const {
         return cluster_.taken(shard) && topology_->handover == HandoverStage::none;
     }
     /// The lowest sequence number of the stream ids that this node makes. It is 0 for the preferred

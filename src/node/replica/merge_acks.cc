@@ -27,7 +27,7 @@ std::optional<std::string_view> seen_by(const PeerLink& link, const MergeMessage
 void MergeAcks::acknowledge(const Sender& from, ShardId shard, const MergeMessage& message,
                             bool is_concurrent) {
     if (message.op == 0) return;
-    BusStatus status = peers_.fencing.verdict(from.link, from.epoch, message.reason);
+    BusStatus status = peers_.fencing.final_verdict(from.link, from.epoch, message.reason, shard);
     if (is_concurrent && status == BusStatus::done) status = BusStatus::concurrent;
     if (status != BusStatus::done)
         return append_message(peers_.links.frame_of(from.link), AckMessage{message.op, status});
@@ -35,31 +35,32 @@ void MergeAcks::acknowledge(const Sender& from, ShardId shard, const MergeMessag
     answers_.send_when_logged(from.link, {.lsn = lsn, .link = from.link.number, .op = message.op});
 }
 
-BusExecutor::Sink MergeAcks::sink(const Sender& from, const MergeMessage& message, BusStatus on_error) {
-    return
-        [this, number = from.link.number, epoch = from.epoch, op = message.op, reason = message.reason,
-         on_error, seen = std::optional<std::string>(seen_by(from.link, message))](std::string_view reply) {
-            PeerLink* const link = peers_.links.find(number);
-            if (link == nullptr || op == 0) return;
-            BusStatus status = peers_.fencing.verdict(*link, epoch, reason);
-            if (reply.starts_with('-'))
-                status = is_unlike(reply) ? BusStatus::unlike : on_error;
-            else if (status == BusStatus::done && seen &&
-                     misses_a_rival(link->peer, raw_reply(reply).value_or(""), *seen))
-                status = BusStatus::concurrent;
-            append_message(peers_.links.frame_of(*link), AckMessage{op, status});
-        };
+BusExecutor::Sink MergeAcks::sink(const Sender& from, const MergeMessage& message, const ShardSet& shards,
+                                  BusStatus on_error) {
+    std::optional<std::string> seen(seen_by(from.link, message));
+    return [this, number = from.link.number, epoch = from.epoch, op = message.op, reason = message.reason,
+            shards, on_error, seen = std::move(seen)](std::string_view reply) {
+        PeerLink* const link = peers_.links.find(number);
+        if (link == nullptr || op == 0) return;
+        BusStatus status = peers_.fencing.final_verdict(*link, epoch, reason, shards);
+        if (reply.starts_with('-'))
+            status = is_unlike(reply) ? BusStatus::unlike : on_error;
+        else if (status == BusStatus::done && seen &&
+                 misses_a_rival(link->peer, raw_reply(reply).value_or(""), *seen))
+            status = BusStatus::concurrent;
+        append_message(peers_.links.frame_of(*link), AckMessage{op, status});
+    };
 }
 
 BusExecutor::Sink MergeAcks::sink_of_resent(const Sender& from, const MergeMessage& message) {
     return [this, number = from.link.number, epoch = from.epoch, op = message.op,
-            author = decode_write_author(message.author),
+            author = decode_write_author(message.author), shards = ShardPlans::shards_of(message.changes),
             seen = std::string(message.seen.value_or(""))](std::string_view reply) {
         PeerLink* const link = peers_.links.find(number);
         if (link == nullptr || op == 0) return;
         BusStatus status = peers_.fencing.verdict(*link, epoch, MergeReason::write);
         if (status == BusStatus::done)
-            status = author ? judge_resent_write(peers_.cluster, *author, seen, reply) : BusStatus::refused;
+            status = author ? judge_resent_write(peers_, *author, shards, seen, reply) : BusStatus::refused;
         append_message(peers_.links.frame_of(*link), AckMessage{op, status});
     };
 }
@@ -68,13 +69,14 @@ void MergeAcks::acknowledge_background_merge(const Sender& from, std::string_vie
                                              const MergeMessage& message) {
     const ShardId shard = shard_of(key_slot(key));
     if (!seen_by(from.link, message)) return acknowledge(from, shard, message);
-    auto compare = [answer = sink(from, message, BusStatus::refused)](std::string_view reply) {
-        auto cells = raw_reply(reply);
-        if (!cells) return answer(reply);
-        std::string present = "+";
-        if (const auto change = next_change(*cells)) append_seen_writes(present, change->cell, 0);
-        answer(present);
-    };
+    auto compare =
+        [answer = sink(from, message, ShardSet().set(shard), BusStatus::refused)](std::string_view reply) {
+            auto cells = raw_reply(reply);
+            if (!cells) return answer(reply);
+            std::string present = "+";
+            if (const auto change = next_change(*cells)) append_seen_writes(present, change->cell, 0);
+            answer(present);
+        };
     peers_.executors.get(from.link, shard).run(&kCellsCommand, {"cells", key}, {}, std::move(compare));
 }
 

@@ -24,8 +24,9 @@ class MergeAcks {
     /// Answers a merge that was served directly, when the shard's changes are logged.
     void acknowledge(const Sender& from, ShardId shard, const MergeMessage& message,
                      bool is_concurrent = false);
-    /// Answers a merge that an executor carries out.
-    BusExecutor::Sink sink(const Sender& from, const MergeMessage& message, BusStatus on_error);
+    /// Answers a merge into these shards that an executor carries out.
+    BusExecutor::Sink sink(const Sender& from, const MergeMessage& message, const ShardSet& shards,
+                           BusStatus on_error);
     /// Answers a write that its sender finishes for another coordinator
     /// (node/leaderless/quorum/write_finisher.h).
     BusExecutor::Sink sink_of_resent(const Sender& from, const MergeMessage& message);

@@ -94,9 +94,11 @@ void MergeServer::merge_later(const Sender& from, const Merge& merge) {
         executor.run(is_limited ? &kOfferCommand : &kOfferAnywayCommand, *words, {},
                      offer_sink(from.link.number, message.op));
     else
-        executor.run(is_limited ? &kMergeCommand : &kMergeAnywayCommand, *words, {},
-                     message.author.empty() ? acks_.sink(from, message, BusStatus::refused)
-                                            : acks_.sink_of_resent(from, message));
+        executor.run(
+            is_limited ? &kMergeCommand : &kMergeAnywayCommand, *words, {},
+            message.author.empty()
+                ? acks_.sink(from, message, ShardPlans::shards_of(message.changes), BusStatus::refused)
+                : acks_.sink_of_resent(from, message));
 }
 
 bool MergeServer::has_room_for_hint(const Merge& merge) const {
@@ -219,7 +221,8 @@ void MergeServer::patch_later(const Sender& from, const PatchMessage& message, S
     const auto words = command_for("patch", message.changes);
     if (!words) return answer(from.link, message.op, BusStatus::refused);
     executor.run(peers_.local.evicts() ? &kPatchAnywayCommand : &kPatchCommand, *words, {},
-                 acks_.sink(from, {message.op, MergeReason::write, {}}, BusStatus::unlike));
+                 acks_.sink(from, {message.op, MergeReason::write, {}},
+                            ShardPlans::shards_of(message.changes), BusStatus::unlike));
 }
 
 void MergeServer::serve_purge(PeerLink& link, const ReapMessage& message) {

@@ -102,7 +102,7 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
         case BusKind::sync:
             return if_decoded(decode_sync(body), [&](auto& sync) { answers_.serve_sync(link, sync); });
         case BusKind::exchange:
-            return if_decoded(decode_exchange(body), [&](auto& exchange) { serve_exchange(link, exchange); });
+            return if_decoded(decode_exchange(body), [&](auto& exchange) { serve_exchange(from, exchange); });
         default:
             return false;
     }
@@ -118,11 +118,15 @@ void ReplicaServer::pass_receipt(NodeId from, const WriteReceipt& receipt, std::
     if (BusOp* const op = peers_.ops.find(receipt.op)) op->on_receipt(from, receipt.stamp, merge);
 }
 
-void ReplicaServer::serve_exchange(PeerLink& link, const ExchangeMessage& message) {
+void ReplicaServer::serve_exchange(const Sender& from, const ExchangeMessage& message) {
+    PeerLink& link = from.link;
+    // A new replica is filled only by nodes that have the move's ring. After a restart, any other could back
+    // a coordinator that has missed the move.
+    const bool lacks_ring = peers_.own_copy.uses_backing() && from.epoch > peers_.plans.ring().epoch();
     // A node outside the ring may take itself for an owner, and push keys that were deleted long ago.
     std::optional<std::string> bytes;
     if (peers_.plans.ring().is_member(link.peer))
-        bytes = sync_.answer(link.peer, message.least, message.bytes);
+        bytes = lacks_ring ? std::string() : sync_.answer(link.peer, message.least, message.bytes);
     ExchangeMessage reply;
     reply.op = message.op;
     if (!bytes)

@@ -60,7 +60,7 @@ class ReplicaServer {
     /// These hand a merge to the operation that forwarded its write.
     void pass_receipt(NodeId from, const WriteReceipt& receipt, std::string_view merge);
     void pass_receipts(NodeId from, std::span<const ArrivedMessage> merges);
-    void serve_exchange(PeerLink& link, const ExchangeMessage& message);
+    void serve_exchange(const Sender& from, const ExchangeMessage& message);
 
     PeerLayer& peers_;
     ShardSync& sync_;

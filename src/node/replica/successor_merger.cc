@@ -52,7 +52,13 @@ inline bool SuccessorMerger::store(const Sender& from, uint64_t op, const KeyRef
     run.store.commit(run.batch);
     const Lsn lsn = run.store.shard_lsn(key.shard());
     if (__builtin_expect(!run.ready.empty(), 0)) local.wake_blocked();
-    if (op != 0) answers_.send_when_logged(from.link, {.lsn = lsn, .link = from.link.number, .op = op});
+    if (op == 0) return true;
+    if (const BusStatus status =
+            peers_.fencing.final_verdict(from.link, from.epoch, MergeReason::write, key.shard());
+        status == BusStatus::done)
+        answers_.send_when_logged(from.link, {.lsn = lsn, .link = from.link.number, .op = op});
+    else
+        append_message(peers_.links.frame_of(from.link), AckMessage{op, status});
     return true;
 }
 

@@ -26,6 +26,19 @@ std::vector<std::string> CommandRules::transaction_keys(const ClientState& clien
     return keys;
 }
 
+Blindness CommandRules::blindness_of_queue(const ClientState& client) {
+    if (client.watch != nullptr) return Blindness::none;
+    Blindness whole = Blindness::overwrites;
+    for (const QueuedCommand& queued : client.queue) {
+        if (queued.spec->blindness == nullptr) return Blindness::none;
+        const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
+        const Blindness own = queued.spec->blindness(words);
+        if (own == Blindness::none) return own;
+        if (own == Blindness::adds) whole = own;
+    }
+    return whole;
+}
+
 TouchedKeys CommandRules::touched_keys(const RouteInput& in) const {
     TouchedKeys keys;
     for_each_key(in, [&](std::string_view key) { keys.add(key); });

@@ -24,6 +24,11 @@ class CommandRules {
     // ---- For EXEC, these look at the whole transaction.
     bool is_write(const RouteInput& in) const { return holds_for_any(in.client, in.spec(), may_change_data); }
     bool has_scripts(const RouteInput& in) const { return holds_for_any(in.client, in.spec(), runs_script); }
+    /// Whether a write has the right effect whatever this node has missed.
+    static Blindness blindness(const RouteInput& in) {
+        if (in.spec().blindness != nullptr) return in.spec().blindness(in.args);
+        return runs_queue(in.spec()) ? blindness_of_queue(*in.client.state) : Blindness::none;
+    }
     /// True for a transaction with KEYS, FLUSHDB or the like.
     bool queues_walk(const RouteInput& in) const {
         return runs_queue(in.spec()) && !in.client.state->multi_failed &&
@@ -44,7 +49,7 @@ class CommandRules {
     /// Visits the cell names of the keys, in each database that the command may use.
     template <class Visit>
     void for_each_cell_name(const RouteInput& in, Visit visit) const {
-        if ((in.spec().flags & kTransactionStep) != 0) return for_each_key(in, visit);
+        if ((in.spec().flags & kInternal) != 0) return for_each_key(in, visit);
         for (const DbId db : databases_of(worker_, *in.client.state, in.spec(), in.args))
             for_each_key(in, [&](std::string_view key) { visit(worker_.run.name_of(db, key).view()); });
     }
@@ -84,6 +89,8 @@ class CommandRules {
     std::optional<std::string> check_again(ClientState& client, const CommandSpec& spec, Args args) const;
 
   private:
+    static Blindness blindness_of_queue(const ClientState& client);
+
     WorkerCore& worker_;
 };
 

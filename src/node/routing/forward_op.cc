@@ -251,8 +251,19 @@ bool ForwardOp::on_tick(int64_t now_ms) {
         return check_finisher();
     }
     if (request_.node != 0 && origin() != nullptr) peers_.runner.pass_unblock(*origin()->state, target_);
+    reset_link_if_silent(now_ms);
     const bool must_leave = is_target_replaced() || (is_blocked_ && is_handing_over());
     return end_if_unblocked() || (must_leave && leave_target(now_ms));
+}
+
+/// A node that is frozen for so long discards what it has read (invariant 3). A shorter pause costs no error.
+void ForwardOp::reset_link_if_silent(int64_t now_ms) {
+    constexpr int64_t kSilentMs = PauseWatch::kLimitNs / 1'000'000 + 50;
+    if (now_ms < sent_ms_ + kSilentMs || (request_.node != 0 && !request_.write)) return;
+    const Peer* const peer = peers_.plans.topology().peer(target_);
+    if (peer == nullptr || peer->liveness == Liveness::alive || !has_other_coordinator()) return;
+    PeerLink* const link = peers_.links.dialled(target_);
+    if (link != nullptr && now_ms >= link->received_ms + kSilentMs) link->socket->reset();
 }
 
 /// A suspect is avoided as coordinator.

@@ -40,6 +40,7 @@ class ForwardOp final : public BusOp {
     void end_session();
     bool wait_anew();
     bool end_if_unblocked();
+    void reset_link_if_silent(int64_t now_ms);
     bool is_target_replaced() const;
     bool has_other_coordinator() const;
     bool is_handing_over() const;

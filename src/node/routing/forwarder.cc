@@ -29,11 +29,11 @@ PackedCommands without_shard_prefix(const PackedCommands& prefixed) {
 /// The commands of one connection that may be in flight to a coordinator that needs a round trip for each.
 constexpr uint32_t kSlowCoordinatorWindow = 16;
 
-/// A fallback coordinator reads from a quorum before each write, and a node that stops will soon relay them
-/// one at a time. More commands in flight would gain nothing there, and hold up the next handover.
-bool has_slow_coordinator(const Topology& topology, const ShardPlan& plan, bool write) {
-    if (write && plan.best != plan.first) return true;
-    const Peer* const peer = topology.peer(coordinator_of(plan));
+/// Without backing, a fallback coordinator reads from a quorum before each write. A node that stops will soon
+/// relay them one at a time. More commands in flight would gain nothing there, and hold up the next handover.
+bool has_slow_coordinator(const PeerLayer& peers, const ShardPlan& plan, bool write) {
+    if (write && plan.best != plan.first && !peers.own_copy.uses_backing()) return true;
+    const Peer* const peer = peers.plans.topology().peer(coordinator_of(plan));
     return peer != nullptr && peer->is_leaving;
 }
 
@@ -112,8 +112,7 @@ Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
         state.writes = nullptr;
         state.wrote_at.assign(1, request.node != 0 ? request.node : coordinator_of(plan));
     }
-    if (state.forwards >= kSlowCoordinatorWindow &&
-        has_slow_coordinator(peers_.plans.topology(), plan, request.write))
+    if (state.forwards >= kSlowCoordinatorWindow && has_slow_coordinator(peers_, plan, request.write))
         state.forwards_astray = state.forwards_write = true;  // the next command waits for all replies
     const size_t bytes = request.commands.bytes().size() + request.commands.words() * sizeof(std::string);
     state.forwarded_bytes += bytes;

@@ -24,6 +24,11 @@
 namespace torc {
 namespace {
 
+constexpr std::string_view kWalkIsBehind =
+    "TRYAGAIN A node is catching up after a failover. At consistency level ONE the command runs anyway, and "
+    "may "
+    "miss keys";
+
 /// The MOVED error; nothing if the peer hasn't announced its address for clients.
 std::optional<std::string> moved_to(const Peer* peer, SlotId slot, EndpointType type) {
     if (peer == nullptr || peer->client.port == 0) return std::nullopt;
@@ -49,6 +54,19 @@ bool names_several_keys(const CommandRules& rules, const RouteInput& in) {
     return keys > 1;
 }
 
+/// Level `one` and `sloppy-quorum yes` prefer availability. With fewer than three copies, one failure would
+/// otherwise stop all but the blind writes.
+bool is_any_write_blind(const PeerLayer& peers, const RouteInput& in, const ShardPlan& replicas,
+                        Consistency level) {
+    const bool counts_locally = level == Consistency::local_quorum || level == Consistency::each_quorum;
+    const auto is_local_owner = [](const Replica& replica) { return replica.owner && replica.local; };
+    const size_t copies = counts_locally
+                              ? static_cast<size_t>(std::ranges::count_if(replicas.replicas, is_local_owner))
+                              : replicas.owners;
+    return copies < 3 || level == Consistency::one ||
+           peers.levels.sloppy_quorum(in.client) == SloppyQuorum::yes;
+}
+
 ShardPlan without_refusing_disks(ShardPlan plan, const ReplicaDisks& disks) {
     for (Replica& replica : plan.replicas) replica.usable &= replica.self || !refuses_data(replica.disk);
     std::erase_if(plan.fallbacks, [&](NodeId node) { return refuses_data(disks.state_of(node)); });
@@ -59,7 +77,6 @@ ShardPlan without_refusing_disks(ShardPlan plan, const ReplicaDisks& disks) {
 
 Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
     ClusterClient& state = in.client.cluster;
-    ClusterCore& cluster = peers_.cluster;
     const ShardId shard = shard_of(slot);
     const bool write = access == Access::write;
     if (__builtin_expect(state.attempt.join_met_disk_fault, 0))
@@ -68,36 +85,83 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
     if (!admit(in, plan, write)) return Routed::refused;
 
     // The shard's coordinator coordinates these keys even if their policy leaves it without a copy.
-    const ShardPlan& replicas = peers_.plans.plan(shard, copies_of_keys(in));
+    const Copies copies = copies_of_keys(in);
     const bool relays = write ? must_relay(in.client, plan, shard) : must_relay_read(in, plan, shard);
-    if (write && !relays && holds_after_ring_step(in.client, shard)) return Routed::wait;
-    if (__builtin_expect(state.request.relayed, 0) && write &&
-        peers_.handover.holds_until_taken(in.client, shard))
-        return Routed::wait;
-    if (state.attempt.joined && !relays) return Routed::here;  // it has had its quorum read
+    if (write && holds_during_handover(in, shard, relays)) return Routed::wait;
+    if (state.attempt.joined && !relays) {  // it has had its quorum read
+        if (!write || !needs_backing(in.client, true)) return Routed::here;
+        const Use use = state.attempt.is_blind ? Use::blind_write : Use::write;
+        const Need need = peers_.own_copy.need_of(shard, use, peers_.levels.level(in.client, true), copies);
+        return need == Need::wait ? hold_write(in, shard, use, copies) : Routed::here;
+    }
     state.attempt.joined = false;
     if (write && may_overtake_read(in, shard)) return in.wait_for_replies();
-    const Consistency level = peers_.levels.level(in.client, write);
     const bool runs_here = (!in.is_from_client() && !relays) || plan.best < 0 || plan.best == plan.self ||
-                           (!write && may_read_here(in, replicas, slot));
+                           (!write && may_read_here(in, peers_.plans.plan(shard, copies), slot));
+    // EXEC is forwarded by its own router, which has just decided otherwise.
+    if (!runs_here && runs_queue(in.spec()) && !in.is_from_client() &&
+        peers_.paused.pause(in.client, PauseReason::handover, nullptr))
+        return Routed::wait;
     if (!runs_here) return forward_or_redirect(in, slot, plan, write);
+    return write ? route_write_here(in, shard, copies) : route_read_here(in, shard, copies, access);
+}
 
+inline Routed KeyRouter::route_read_here(const RouteInput& in, ShardId shard, Copies copies, Access access) {
     if (const Routed routed = wait_for_catch_up(in, shard); routed != Routed::here) return routed;
-    bool needs_quorum = false;
-    if (write) {
-        if (!can_write(in, replicas, level, rules_.bytes_added(in))) return Routed::refused;
-        // Even a fallback coordinator that is in sync lacks the writes that only a third replica
-        // acknowledged.
-        const bool is_current =
-            peers_.plans.trusts_own_copy(plan, shard) && !ConsistencyLevels::strict(in.client);
-        needs_quorum =
-            (!is_current && !mutant("stale-coordinator")) || (in.spec().flags & kReadsQuorumFirst) != 0;
-    } else {
-        const bool compares_later = access == Access::read && replicas.self_owns() && cluster.settled(shard);
-        needs_quorum = state.request.must_join || (level != Consistency::one && !compares_later);
-    }
-    needs_quorum |= lacks_handoff(in);
-    return needs_quorum ? read_quorum_first(in, shard, level, write) : Routed::here;
+    const Consistency level = peers_.levels.level(in.client, false);
+    const Need need = peers_.own_copy.need_of(shard, Use::read, level, copies);
+    const bool runs_at_once = need == Need::nothing || (need == Need::digests && access == Access::read);
+    if (runs_at_once && !in.client.cluster.request.must_join && !lacks_handoff(in)) return Routed::here;
+    return read_quorum_first(in, shard, {.level = level}, false);
+}
+
+inline Routed KeyRouter::route_write_here(const RouteInput& in, ShardId shard, Copies copies) {
+    if (const Routed routed = wait_for_catch_up(in, shard); routed != Routed::here) return routed;
+    const ShardPlan& replicas = peers_.plans.plan(shard, copies);
+    const Consistency level = peers_.levels.level(in.client, true);
+    const Use use = use_of_write(in, replicas, level);
+    ClusterClient::Attempt& attempt = in.client.cluster.attempt;
+    attempt.is_blind = use == Use::blind_write;
+    attempt.adds_blindly = false;
+    if (!can_write(in, replicas, level, rules_.bytes_added(in))) return Routed::refused;
+    const Need need =
+        mutant("stale-coordinator") ? Need::nothing : peers_.own_copy.need_of(shard, use, level, copies);
+    const bool is_strict = ConsistencyLevels::strict(in.client);
+    if (need == Need::nothing && !is_strict && (in.spec().flags & kReadsQuorumFirst) == 0 &&
+        !lacks_handoff(in))
+        return Routed::here;
+    if (need == Need::wait) return hold_write(in, shard, use, copies);
+    attempt.adds_blindly = need == Need::live_read && !is_any_write_blind(peers_, in, replicas, level) &&
+                           CommandRules::blindness(in) == Blindness::adds && !mutant("expired-key-emptied");
+    // A write must find every earlier write that a majority has acknowledged.
+    JoinTerms terms{.must = is_strict, .needs_level = need == Need::quorum_read};
+    if (terms.needs_level && level == Consistency::local_quorum) terms.level = level;
+    terms.skips_suspects = need == Need::live_read && !is_strict && needs_backing(in.client, true);
+    // The last writes of a fallback coordinator, before it handed the shard over, may be on that node alone.
+    terms.all_alive = !needs_backing(in.client, true) && replicas.self_owns() &&
+                      peers_.cluster.settled(shard) && !peers_.plans.is_handed_over(shard);
+    return read_quorum_first(in, shard, terms, true);
+}
+
+inline Use KeyRouter::use_of_write(const RouteInput& in, const ShardPlan& replicas, Consistency level) const {
+    if (is_any_write_blind(peers_, in, replicas, level) || mutant("every-write-blind"))
+        return Use::blind_write;
+    if (CommandRules::blindness(in) == Blindness::none || in.client.cluster.command.met_expired_key)
+        return Use::write;
+    // Without fallback replicas, a blind write needs a majority like any other.
+    return !peers_.levels.sloppy(in.client) && peers_.own_copy.uses_backing() ? Use::write : Use::blind_write;
+}
+
+bool KeyRouter::needs_backing(const ClientCore& client, bool write) const {
+    return peers_.own_copy.uses_backing() && peers_.levels.level(client, write) != Consistency::one;
+}
+
+Routed KeyRouter::hold_write(const RouteInput& in, ShardId shard, Use use, Copies copies) {
+    const Consistency level = peers_.levels.level(in.client, true);
+    return waits_.hold(in, [this, &client = in.client, shard, use, level, copies] {
+        return peers_.own_copy.need_of(shard, use, level, copies) != Need::wait ||
+               must_relay(client, peers_.plans.plan(shard), shard);
+    });
 }
 
 /// Returns false, and sets the error, if the command can't run on any node.
@@ -183,12 +247,14 @@ bool KeyRouter::must_relay_read(const RouteInput& in, const ShardPlan& plan, Sha
            must_relay(in.client, plan, shard);
 }
 
-/// The previous coordinator may not have the new ring yet. Its last writes would race with this one, and both
-/// could end in doubt.
-bool KeyRouter::holds_after_ring_step(ClientCore& client, ShardId shard) {
+/// After a ring step, the previous coordinator may not have the new ring yet.
+bool KeyRouter::holds_during_handover(const RouteInput& in, ShardId shard, bool relays) {
     constexpr int64_t kRingSpreadsMs = 200;
     const auto is_over = [this, shard] { return !peers_.plans.was_reassigned(shard, kRingSpreadsMs); };
-    return !is_over() && peers_.paused.pause(client, PauseReason::handover, is_over);
+    const bool is_relayed = in.client.cluster.request.relayed;
+    if (__builtin_expect(is_over() && !is_relayed, 1) || needs_backing(in.client, true)) return false;
+    return (!relays && !is_over() && peers_.paused.pause(in.client, PauseReason::handover, is_over)) ||
+           (is_relayed && peers_.handover.holds_until_taken(in.client, shard));
 }
 
 Routed KeyRouter::route_flush(const RouteInput& in) {
@@ -198,25 +264,50 @@ Routed KeyRouter::route_flush(const RouteInput& in) {
     const ShardPlan& plan = peers_.plans.plan(shard);
     if (must_relay(in.client, plan, shard) || (!plan.self_owns() && plan.best >= 0))
         return forward_or_redirect(in, static_cast<SlotId>(shard * kSlotsPerShard), plan, true);
-    if (peers_.levels.level(in.client, true) == Consistency::one) return Routed::here;
-    if (holds_after_ring_step(in.client, shard)) return Routed::wait;
+    const Consistency level = peers_.levels.level(in.client, true);
+    in.client.cluster.attempt.is_blind = is_any_write_blind(peers_, in, plan, level);
+    if (level == Consistency::one) return Routed::here;
+    if (needs_backing(in.client, true) && plan.best != plan.self)
+        return hold_write(in, shard, Use::write, kAllOwners);
+    if (needs_backing(in.client, true))
+        return waits_.await_whole_shards(in, ShardSet().set(shard), level, kWalkIsBehind);
+    if (holds_during_handover(in, shard, false)) return Routed::wait;
     const Routed routed = catch_up_for_walk(in, ShardSet().set(shard));
     return routed == Routed::here && catch_up_.holds(in.client, shard) ? Routed::wait : routed;
 }
 
+/// Backing says nothing of the writes that another datacenter has acknowledged.
+Routed KeyRouter::route_expiry(const RouteInput& in) {
+    const ShardId shard = shard_of(key_slot(in.args[1]));
+    ClusterClient& state = in.client.cluster;
+    if (state.attempt.join_failed || state.attempt.join_met_disk_fault || !peers_.own_copy.may_expire(shard))
+        return in.refuse("TRYAGAIN other replicas may have renewed the keys");
+    if (state.attempt.joined || !peers_.plans.ring().state().has_several_datacenters()) return Routed::here;
+    if (peers_.levels.policies() != nullptr) (void)apply_policies(in, false);
+    const Consistency level = peers_.levels.level(in.client, true);
+    if (level == Consistency::one) return Routed::here;
+    const Consistency read = level == Consistency::local_quorum ? level : Consistency::quorum;
+    return read_quorum_first(in, shard, {.level = read, .must = false, .needs_level = true}, true);
+}
+
 Routed KeyRouter::catch_up_for_walk(const RouteInput& in, const ShardSet& assigned) {
     if (has_only_linearizable_cells(peers_.plans.ring())) return Routed::here;
+    if (peers_.own_copy.uses_backing()) {
+        if (mutant("stale-walk")) return Routed::here;
+        const Consistency level = peers_.levels.level(in.client, false);
+        const bool has_list = in.client.cluster.request.walked_shards != nullptr;
+        return waits_.await_whole_shards(in, has_list ? assigned : assigned | waits_.shown_shards(), level,
+                                         kWalkIsBehind);
+    }
     if (catch_up_.holds_walk(in.client, assigned)) return Routed::wait;
-    if (!in.client.cluster.attempt.is_behind) return Routed::here;
-    return in.refuse(
-        "TRYAGAIN A node is catching up after a failover. At consistency level ONE the command runs anyway, "
-        "and may miss keys");
+    return in.client.cluster.attempt.is_behind ? in.refuse(kWalkIsBehind) : Routed::here;
 }
 
 bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan, ShardId shard) const {
     if (plan.best < 0 || plan.best == plan.self) return false;
-    if (plan.self_stepped_down()) return true;
-    // A relayed command is relayed again only if it has met a fault of this node's disk.
+    if (plan.self_stepped_down() || (needs_backing(client, true) && waits_.should_pass_on(plan, shard)))
+        return true;
+    // Otherwise a relayed command is relayed again only if it has met a fault of this node's disk.
     if (client.cluster.request.relayed)
         return plan.self_yields() && peers_.paused.waited_ms(client, PauseReason::disk) > 0;
     if (plan.self_yields() || peers_.plans.was_reassigned(shard)) return true;
@@ -276,6 +367,19 @@ Routed KeyRouter::forward_or_redirect(const RouteInput& in, SlotId slot, const S
     return forwarder_.forward(in.client, std::move(request));
 }
 
+Routed KeyRouter::route_unnamed_keys(const RouteInput& in) {
+    if (rules_.may_touch_any_key(in) && rules_.is_write(in)) {
+        const ShardPlan& plan = peers_.plans.plan(0);
+        in.client.cluster.attempt.is_blind =
+            is_any_write_blind(peers_, in, plan, peers_.levels.level(in.client, true));
+        // A comparison would let a write run that no replica acknowledges.
+        if (needs_backing(in.client, true) && peers_.plans.ring().decides_as_one() && plan.best != plan.self)
+            return hold_write(in, 0, Use::write, kAllOwners);
+    }
+    return wait_for_catch_up(in, 0);
+}
+
+/// Returns Routed::here unless the command may use keys that it doesn't name, and must wait for them.
 Routed KeyRouter::wait_for_catch_up(const RouteInput& in, ShardId shard) {
     if (__builtin_expect(!rules_.may_touch_any_key(in), 1)) return Routed::here;
     const bool write = rules_.is_write(in);
@@ -284,10 +388,28 @@ Routed KeyRouter::wait_for_catch_up(const RouteInput& in, ShardId shard) {
     // A transaction that can't be taken back must not begin on a stale copy.
     if (!may_be_stale && holds_for_any(in.client, in.spec(), is_irreversible))
         state.command.needs_catch_up = true;
+    const bool does_without_majority = write && peers_.levels.sloppy_quorum(in.client) == SloppyQuorum::yes &&
+                                       !peers_.own_copy.has_live_majority(shard);
+    if (needs_backing(in.client, write) && !does_without_majority)
+        return wait_until_current(in, shard, write);
     if ((write || !may_be_stale) && catch_up_.holds(in.client, shard)) return Routed::wait;
     if (may_be_stale) state.attempt.is_behind = false;
     return state.attempt.is_behind && state.command.needs_catch_up ? in.refuse(kUndeclaredKeyIsCatchingUp)
                                                                    : Routed::here;
+}
+
+/// Most scripts use only their declared keys. So a script waits only after it was taken back for another key.
+Routed KeyRouter::wait_until_current(const RouteInput& in, ShardId shard, bool write) {
+    ClusterClient& state = in.client.cluster;
+    const ShardSet shards = peers_.plans.ring().decides_as_one() ? ~ShardSet() : ShardSet().set(shard);
+    // A write on another node than the coordinator waits anyway, and is then passed on.
+    if (!state.command.needs_catch_up || (write && remote_coordinator_of(peers_.plans.plan(shard)) != 0)) {
+        state.attempt.is_behind = !state.attempt.caught_up && waits_.not_current(shards).any();
+        return Routed::here;
+    }
+    state.attempt.is_behind = false;
+    return waits_.await_whole_shards(in, shards, peers_.levels.level(in.client, write),
+                                     kUndeclaredKeyIsCatchingUp);
 }
 
 /// Returns false, and sets the error, if this node can't coordinate a write that adds so many bytes.
@@ -303,8 +425,9 @@ bool KeyRouter::can_write(const RouteInput& in, const ShardPlan& replicas, Consi
         return false;
     }
     unsigned have = 0, need = 0;
-    const bool sloppy = peers_.levels.sloppy(in.client);
-    if (!WriteOp::possible(replicas, level, sloppy, have, need)) {
+    const auto terms = WriteOp::Terms{level, peers_.levels.sloppy_quorum(in.client)}.for_write(
+        in.client.cluster.attempt.is_blind);
+    if (!WriteOp::possible(replicas, terms, have, need)) {
         ClusterCounters::add(peers_.cluster.counters.no_replicas);
         in.error = fmt::format("NOREPLICAS not enough replicas are up to acknowledge the write ({} of {})",
                                have, need);
@@ -312,38 +435,31 @@ bool KeyRouter::can_write(const RouteInput& in, const ShardPlan& replicas, Consi
     }
     const Topology& topology = peers_.plans.topology();
     if (__builtin_expect(!topology.has_disk_faults, 1) || bytes == 0 ||
-        WriteOp::possible(without_refusing_disks(replicas, {topology, peers_.cluster}), level, sloppy, have,
-                          need))
+        WriteOp::possible(without_refusing_disks(replicas, {topology, peers_.cluster}), terms, have, need))
         return true;
     in.error = kReplicasLackRoom;
     return false;
 }
 
-Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, Consistency level, bool write) {
+Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, JoinTerms terms, bool write) {
     const ShardPlan& replicas = peers_.plans.plan(shard, copies_of_keys(in));
     const bool may_have_moved =
         !peers_.cluster.placement.is_plain() && (!peers_.cluster.settled(shard) || lacks_handoff(in));
     const bool repairs_next_owner = in.client.cluster.request.must_join && replicas.replicas.size() > 1;
     if (replicas.owners == 1 && replicas.self_owns() && !may_have_moved && !repairs_next_owner)
         return Routed::here;
-    JoinTerms terms;
-    // A write must find every earlier write that a majority has acknowledged.
-    terms.level = write ? Consistency::quorum : level;
-    terms.must = !write || ConsistencyLevels::strict(in.client);
     if ((in.spec().flags & kTransactionStep) != 0) {  // its lock table is that of one datacenter
-        terms.level = write ? Consistency::local_quorum : level;
+        if (write) terms.level = Consistency::local_quorum;
         terms.must = true;
+        terms.skips_suspects = false;
     }
-    // The last writes of a fallback coordinator, before it handed the shard over, may be on that node alone.
-    terms.all_alive =
-        write && replicas.self_owns() && peers_.cluster.settled(shard) && !peers_.plans.is_handed_over(shard);
     return read_replicas(in, shard, terms, write);
 }
 
 Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms terms, bool write) {
     ClusterClient::Command& command = in.client.cluster.command;
     terms.merges_unlogged = command.merges_unlogged;
-    terms.needs_former_replicas = terms.must || !peers_.levels.sloppy(in.client);
+    terms.needs_former_replicas = terms.must || terms.needs_level || !peers_.levels.sloppy(in.client);
     const bool is_replica = peers_.cluster.placement.is_plain() && peers_.plans.plan(shard).self_owns();
     if (command.pins == nullptr && (!is_replica || command.other_shards != nullptr)) {
         command.pins = std::make_unique<CopyPins>(peers_.cluster.pinned_copies);

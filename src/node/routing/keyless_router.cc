@@ -269,12 +269,11 @@ Routed KeylessRouter::route_key_counts(const RouteInput& in) {
 Routed KeylessRouter::route_script(const RouteInput& in) {
     const ShardPlan& plan = peers_.plans.plan(0);
     const bool write = rules_.is_write(in);
-    if (write && in.client.cluster.request.relayed && peers_.handover.holds_until_taken(in.client, 0))
-        return Routed::wait;
+    if (write && keys_.holds_during_handover(in, 0, true)) return Routed::wait;
     const bool stays = !in.is_from_client() && !(write && keys_.must_relay(in.client, plan, 0));
     if (stays || remote_coordinator_of(plan) == 0) {
         if (!in.client.replies->empty()) return in.wait_for_replies();
-        return keys_.wait_for_catch_up(in, 0);
+        return keys_.route_unnamed_keys(in);
     }
     ForwardedRequest request;
     packer_.pack(request.commands, in.client, in.spec(), in.args);

@@ -60,7 +60,8 @@ bool LocalRead::may_skip_coordinator() const {
 /// key that is written all the time, each read would run twice.
 bool LocalRead::can_compare_digests(const ShardPlan& replicas, ShardId shard) const {
     return !is_atomic_ && replicas.all_near &&
-           replicas.owners == peers_.plans.ring().state().members.size() && peers_.cluster.settled(shard) &&
+           replicas.owners == peers_.plans.ring().state().members.size() &&
+           peers_.own_copy.need_of(shard, Use::read, level_) == Need::digests &&
            (replicas.best == replicas.self || !peers_.plans.had_recent_mismatch(shard));
 }
 

@@ -16,11 +16,14 @@ std::expected<SlotId, Routed> MultiSlotRouter::leading_slot(const RouteInput& in
     ShardPlans& plans = peers_.plans;
     if (!plans.ring().decides_as_one()) return std::unexpected(switch_.wait_for_one_coordinator(in));
     const NodeId coordinator = coordinator_of(plans.plan(shard_of(leading)));
+    Need most_needed = Need::nothing;
     for (const SlotId slot : slots) {
         // A handover goes shard by shard, and takes a moment.
         if (coordinator_of(plans.plan(shard_of(slot))) != coordinator)
             return std::unexpected(switch_.wait_for_one_coordinator(in));
-        if (!plans.trusts_own_copy(shard_of(slot))) leading = slot;
+        const Need need = peers_.own_copy.need_of(shard_of(slot), Use::write, Consistency::quorum);
+        if (need > most_needed) leading = slot;
+        most_needed = std::max(most_needed, need);
     }
     return leading;
 }
@@ -106,7 +109,7 @@ Routed MultiSlotRouter::read_other_shards(const RouteInput& in, std::span<const 
         const bool is_read = others != nullptr && std::ranges::count(*others, shard) != 0;
         if (shard == leading || is_read) continue;
         // A coordinator needs the other replicas too, since they may have failed over without its knowledge.
-        if (peers_.plans.plan(shard).replicas.size() == 1 && peers_.plans.trusts_own_copy(shard)) continue;
+        if (peers_.plans.plan(shard).replicas.size() == 1 && peers_.own_copy.is_trusted(shard)) continue;
         if (terms.level == Consistency::one && peers_.plans.plan(shard).self_owns()) continue;
         if (others == nullptr) others = std::make_unique<std::vector<ShardId>>();
         others->push_back(shard);

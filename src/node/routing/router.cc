@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
 #include "commands/db_argument.h"
+#include "commands/hash/field_removal.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cells/step_commands.h"
 #include "keyspace/key_refused.h"
@@ -56,6 +57,9 @@ Routed Router::route(const RouteInput& in) {
         if (const auto routed = levels_->route_unadmitted(in)) return *routed;
     if ((spec.flags & kInternal) != 0) {
         if (&spec == &kFlushShardCommand) return keys_.route_flush(in);
+        if (&spec == &kExpireCommand || &spec == &kRemoveFieldsCommand) return keys_.route_expiry(in);
+        in.client.cluster.attempt.is_blind |=
+            &spec == &kEvictCommand;  // it must free memory without a majority too
         return (spec.flags & kTransactionStep) != 0 ? route_step(in) : Routed::here;
     }
     if (const Routed admitted = admit(in); __builtin_expect(admitted != Routed::here, 0)) return admitted;
@@ -199,11 +203,11 @@ Routed Router::route_step(const RouteInput& in) {
     if (const Routed admitted = admit(in); admitted != Routed::here) return admitted;
     if (peers_.plans.ring().has_levels())
         if (const auto routed = levels_->route(in)) return *routed;
-    in.client.cluster.policy = RequestPolicy{.sloppy = false};
+    in.client.cluster.policy = RequestPolicy{.sloppy = SloppyQuorum::no};
     const SlotId slot = key_slot(in.args[kStepTableAt]);
     if ((in.spec().flags & kWrite) != 0) return keys_.route(in, slot, KeyRouter::Access::write);
     const bool needs_quorum =
-        (in.spec().flags & kReadsQuorumFirst) != 0 || !peers_.plans.trusts_own_copy(shard_of(slot));
+        (in.spec().flags & kReadsQuorumFirst) != 0 || !peers_.own_copy.is_trusted(shard_of(slot));
     return keys_.route(in, slot, needs_quorum ? KeyRouter::Access::quorum_read : KeyRouter::Access::read);
 }
 

@@ -146,7 +146,7 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
         return forward_exec(in, slot, state.attempt.newer_replica);
     }
     if (!has_keys && state.watch.slot < 0 && !holds_for_any(in.client, in.spec(), flushes_keys))
-        return keys_.wait_for_catch_up(in, 0);
+        return keys_.route_unnamed_keys(in);
     using Access = KeyRouter::Access;
     const bool will_abort = watches && client.watch == nullptr;
     const bool reads = has_keys && !client.queue.empty() && !will_abort;

@@ -129,6 +129,10 @@ StepReply StepServer::fetch(const Call& call, const ShardStep& step) {
     // The next attempt locks this shard first, and waits there.
     if (step.yields_to_waiters && !step.is_first_lock && has_reserved_key(step))
         return {StepStatus::conflict};
+    // A listing can't be read from a quorum. A later attempt finds this node current.
+    if (!step.listings.empty() && !step.is_linearizable && peers_.own_copy.uses_backing() &&
+        peers_.own_copy.need_of(step.shard, Use::whole_shard, Consistency::quorum) == Need::wait)
+        return {StepStatus::conflict};
     for (const StepKey& key : step.keys)
         if (key.expected && !reader_.is_unchanged(key.name, *key.expected)) return {StepStatus::changed};
     StepReply reply;

@@ -22,7 +22,7 @@ TEST(KeyPolicies, TheLongestPrefixCounts) {
     EXPECT_EQ(policies->find("ax")->read, Consistency::one);
     EXPECT_FALSE(policies->find("ax")->write);
     EXPECT_EQ(policies->find("a:x")->strict, true);
-    EXPECT_EQ(policies->find("a:x")->sloppy, false);
+    EXPECT_EQ(policies->find("a:x")->sloppy, SloppyQuorum::no);
     EXPECT_EQ(policies->find("a:b:")->write, Consistency::all);
     EXPECT_FALSE(policies->find("a:b:c")->strict.has_value());
 }

@@ -172,10 +172,21 @@ TEST_F(RacingCoordinator, AStandInDoesNotOutrunAnOwnerThatCouldTellOfARace) {
     EXPECT_THAT(client_->take(), testing::StartsWith("-INDOUBT"));
 }
 
-TEST_F(RacingCoordinator, AStandInCountsOnceTheSilentOwnersAreSuspected) {
+TEST_F(RacingCoordinator, AStandInNeverCountsForAWriteThatIsNotBlind) {
     alive(kB, Liveness::down);
     publish();
     EXPECT_EQ((*client_)("INCR " + key_), "");
+    ack(kD, merge_to(kD));
+    alive(kC, Liveness::suspect);
+    publish();
+    pass_deadline();
+    EXPECT_TRUE(client_->take().starts_with("-INDOUBT"));
+}
+
+TEST_F(RacingCoordinator, AStandInCountsOnceTheSilentOwnersAreSuspected) {
+    alive(kB, Liveness::down);
+    publish();
+    EXPECT_EQ((*client_)("RPUSH " + key_ + " x"), "");
     ack(kD, merge_to(kD));
     pass_ms(WriteOp::kSilenceMs);
     EXPECT_EQ(client_->take(), "");

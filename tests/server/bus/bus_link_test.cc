@@ -197,7 +197,7 @@ TEST_F(BusLinkTest, TheNewerOfTwoLinksOfAPeerAndLaneStays) {
 TEST_F(BusLinkTest, ALoopThatStoodStillDiscardsWhatCameMeanwhile) {
     RawPeer peer = link(2);
     peer.send(frame("an old command"));
-    loop_.time.advance_ms(501);
+    loop_.time.advance_ms(801);
     EXPECT_TRUE(comes("down 2"));
     EXPECT_THAT(user().story(), ElementsAre("up 2", "down 2"));
     EXPECT_EQ(control_.counters().pauses, 1u);
@@ -206,7 +206,7 @@ TEST_F(BusLinkTest, ALoopThatStoodStillDiscardsWhatCameMeanwhile) {
 
 TEST_F(BusLinkTest, AStopBetweenTwoFramesOfOneReadDiscardsTheSecond) {
     RawPeer peer = link(2), other = link(3);
-    user().then = [&](BusLink&, std::string_view) { loop_.time.advance_ms(501); };
+    user().then = [&](BusLink&, std::string_view) { loop_.time.advance_ms(801); };
     peer.send(frame("before") + frame("after"));
     EXPECT_TRUE(loop_.turn_until([&] { return user().links() == 0; }));
     EXPECT_THAT(user().story(), testing::IsSupersetOf({"before", "down 2", "down 3"}));
@@ -215,7 +215,7 @@ TEST_F(BusLinkTest, AStopBetweenTwoFramesOfOneReadDiscardsTheSecond) {
 
 TEST_F(BusLinkTest, APauseIsNoticedBeforeAFrameFromAnotherLoop) {
     const RawPeer relay = link(2);
-    loop_.post([&] { loop_.time.advance_ms(501); });
+    loop_.post([&] { loop_.time.advance_ms(801); });
     control_.relays().mailbox(kControlLane)(2, encode_relay({.from = 3, .to = 1}));
     loop_.turn();
     EXPECT_EQ(user().links(), 0u);
@@ -245,7 +245,7 @@ TEST_F(BusLinkTest, ALoopThatIsAwayWhileAnotherRunsKeepsItsLinks) {
 TEST_F(BusLinkTest, APauseThatAnotherLoopNoticedFirstResetsTheLinksToo) {
     RawPeer peer = link(2);
     peer.send(frame("an old command"));
-    loop_.time.advance_ms(501);
+    loop_.time.advance_ms(801);
     control_.pause_watch().look(loop_.time.monotonic_ns());
     EXPECT_TRUE(comes("down 2"));
     EXPECT_THAT(user().story(), ElementsAre("up 2", "down 2"));
@@ -261,7 +261,7 @@ TEST_F(BusLinkTest, AConnectionThatWaitedForTheLoopTooLongIsNotTaken) {
     connection.read_ns = loop_.time.monotonic_ns();
     connection.input.append(frame("an old command"));
     loop_.turn([] {});
-    loop_.time.advance_ms(501);
+    loop_.time.advance_ms(801);
     loop_.turn([&] { bus_.adopt(std::move(connection)); });
     EXPECT_TRUE(user().story().empty());
     EXPECT_EQ(peer.rest(), "");

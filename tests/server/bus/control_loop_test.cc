@@ -130,7 +130,7 @@ TEST(ControlLoop, AStopDropsUnfinishedHandshakesToo) {
     RawPeer linked = RawPeer::call(node.port), waiting = RawPeer::call(node.port);
     ASSERT_EQ(linked.shake_hands(BusRole::dialler, 2), State::done);
     ASSERT_TRUE(node.links_become(1));
-    node.time.advance_ms(501);
+    node.time.advance_ms(801);
     EXPECT_EQ(linked.rest(), "");
     EXPECT_EQ(waiting.rest(), "");
     EXPECT_TRUE(eventually([&] { return node.user().links() == 0; }));

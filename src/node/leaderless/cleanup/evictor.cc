@@ -16,7 +16,7 @@
 #include "node/leaderless/quorum/write_op.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
-#include "node/peers/shard_plans.h"
+#include "node/peers/own_copy.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
@@ -27,8 +27,8 @@ constexpr int64_t kPurgeMs = 20'000;  // an early purge takes less
 
 }  // namespace
 
-Evictor::Evictor(WorkerCore& worker, ShardPlans& plans)
-    : worker_(worker), plans_(plans), under_way_(worker.node.cluster->evictions) {}
+Evictor::Evictor(WorkerCore& worker, ShardPlans& plans, OwnCopy& own_copy)
+    : worker_(worker), plans_(plans), own_copy_(own_copy), under_way_(worker.node.cluster->evictions) {}
 
 bool Evictor::may_take_of(ShardId shard) {
     const ShardCells& cells = worker_.node.cluster->cells[shard];
@@ -40,16 +40,17 @@ bool Evictor::may_take_of(ShardId shard) {
 /// quorum to tell.
 bool Evictor::evicts_leaderless(ShardId shard) {
     const ClusterCore& cluster = *worker_.node.cluster;
-    const bool sloppy = worker_.node.config.live.sloppy_quorum.load(std::memory_order_relaxed);
+    const auto sloppy = static_cast<SloppyQuorum>(worker_.node.config.live.sloppy_quorum.load());
     unsigned have = 0, need = 0;
     // Just after taking the shard, a node with a log moves keys to disk. One without has to delete them, or
     // refuse writes. A write of the previous coordinator that is still on its way survives the deletion.
-    const bool is_in_charge =
-        plans_.trusts_own_copy(shard) || (!worker_.node.store->log_enabled() && plans_.may_expire(shard) &&
-                                          plans_.plan(shard).self == plans_.plan(shard).first);
+    const bool is_in_charge = (plans_.is_preferred_coordinator(shard) && own_copy_.is_trusted(shard)) ||
+                              (!worker_.node.store->log_enabled() && plans_.has_taken(shard) &&
+                               plans_.plan(shard).self == plans_.plan(shard).first);
     return !has_only_linearizable_cells(plans_.ring()) && is_in_charge &&
            answers_for(plans_.topology(), cluster.self, shard) &&
-           WriteOp::possible(plans_.plan(shard), kLevel, sloppy, have, need) &&
+           WriteOp::possible(plans_.plan(shard), WriteOp::Terms{kLevel, sloppy}.for_write(true), have,
+                             need) &&
            !worker_.node.log_is_failing();
 }
 

@@ -22,11 +22,12 @@
 namespace torc {
 
 class ShardPlans;
+class OwnCopy;
 struct WorkerCore;
 
 class Evictor final : public EvictionChoice {
   public:
-    Evictor(WorkerCore& worker, ShardPlans& plans);
+    Evictor(WorkerCore& worker, ShardPlans& plans, OwnCopy& own_copy);
     /// Gives up the deletions that are under way.
     void stop() { executor_ = nullptr; }
 
@@ -55,6 +56,7 @@ class Evictor final : public EvictionChoice {
 
     WorkerCore& worker_;
     ShardPlans& plans_;
+    OwnCopy& own_copy_;
     EvictionsUnderWay& under_way_;
     std::unique_ptr<BusExecutor> executor_;  // null: nothing had to be evicted yet
     std::vector<Taken> taken_;

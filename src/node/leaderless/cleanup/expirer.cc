@@ -59,7 +59,7 @@ void Expirer::on_timer() {
 }
 
 bool Expirer::expires_leaderless(ShardId shard) const {
-    return !has_only_linearizable_cells(peers_.plans.ring()) && peers_.plans.may_expire(shard) &&
+    return !has_only_linearizable_cells(peers_.plans.ring()) && peers_.own_copy.may_expire(shard) &&
            answers_for(peers_.plans.topology(), cluster_.self, shard);
 }
 

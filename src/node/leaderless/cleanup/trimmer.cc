@@ -129,7 +129,8 @@ bool Trimmer::is_worth_asking(const std::string& key, const EndedBefore& ended) 
     std::string cell;
     // It was written a moment ago: locked, or moved to the disk since, it's for the next write to say so
     // again.
-    if (!peers_.plans.trusts_own_copy(shard_of(key_slot(key))) ||
+    const ShardId shard = shard_of(key_slot(key));
+    if (!peers_.plans.is_preferred_coordinator(shard) || !peers_.own_copy.is_trusted(shard) ||
         copy_.read(key, cell) != ExchangeCopy::Read::found)
         return false;
     return std::ranges::count_if(CellView::parse(cell)->context().entries, std::cref(ended)) >= kWorthAsking;

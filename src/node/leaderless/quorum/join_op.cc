@@ -71,7 +71,8 @@ bool JoinOp::start() {
     if (terms_.own_damaged) own_is_damaged();
     for (size_t i = 0; i < plan_->owners; ++i) {
         const Replica& replica = plan_->replicas[i];
-        if (!replica.self && replica.usable) answers_.push_back({replica.id, i, false, false, {}});
+        if (!replica.self && (terms_.skips_suspects ? replica.alive : replica.usable))
+            answers_.push_back({replica.id, i, false, false, {}});
     }
     find_needed_former_replicas();
     return !ask_former_replicas() && ask_replicas();
@@ -184,8 +185,15 @@ bool JoinOp::on_tick(int64_t) {
         ask();
     }
     if (peers_.clock.now_ns() - born_ns_ >= kAllAliveNs) terms_.all_alive = false;
-    if (phase_ == Phase::reading && enough()) merge();
+    if (phase_ == Phase::reading && (enough() || (terms_.skips_suspects && !awaits_live_replica()))) merge();
     return phase_ == Phase::over;
+}
+
+bool JoinOp::awaits_live_replica() const {
+    return std::ranges::any_of(answers_, [this](const Answer& answer) {
+        const Peer* const peer = peers_.plans.topology().peer(answer.node);
+        return !quorum_.counted(answer.place) && peer != nullptr && peer->liveness == Liveness::alive;
+    });
 }
 
 JoinOp::Answer* JoinOp::answer_of(NodeId node) {
@@ -231,7 +239,9 @@ bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
     if (add_next_owners()) ask();
     // Too few, and nobody is left to wait for; before the deadline a lost one may come back.
     const bool nobody_left = std::ranges::none_of(answers_, &Answer::waiting);
-    if (nobody_left && !terms_.must && quorum_.answers() > (plan_->self_owns() ? 1u : 0u)) merge();
+    if (nobody_left && !terms_.must && !terms_.needs_level &&
+        quorum_.answers() > (plan_->self_owns() ? 1u : 0u))
+        merge();
     return false;
 }
 
@@ -354,7 +364,7 @@ void JoinOp::ask_others() {
 /// The log or the memory is full: what others have can't be answered from here.
 void JoinOp::not_merged() {
     if (peers_.local.log_refuses_data()) return end_for_disk_fault();
-    if (!terms_.must && !is_behind()) return merged();
+    if (!terms_.must && !terms_.needs_level && !is_behind()) return merged();
     if (finish(false)) peers_.ops.remove(number);
 }
 
@@ -557,7 +567,8 @@ bool JoinOp::finish(bool met) {
         // While this node stood still others may have decided: the command is routed as if it had just come.
         client->cluster.attempt.joined = pauses_ == peers_.fencing.pauses() && !is_of_older_ring;
         client->cluster.attempt.caught_up &= client->cluster.attempt.joined;
-        client->cluster.attempt.join_failed = client->cluster.attempt.joined && (terms_.must || is_behind()) && !met;
+        client->cluster.attempt.join_failed =
+            client->cluster.attempt.joined && (terms_.must || terms_.needs_level || is_behind()) && !met;
         client->cluster.command.was_damaged = client->cluster.attempt.joined && terms_.own_damaged;
     }
     return true;

@@ -28,6 +28,10 @@ struct JoinTerms {
     Consistency level = Consistency::quorum;
     /// The level has to be met (a read), else the command gets -NOREPLICAS; a write goes on with what it has.
     bool must = true;
+    /// For a write: the level has to be met all the same, but the write doesn't wait for read repair.
+    bool needs_level = false;
+    /// Suspects aren't waited for.
+    bool skips_suspects = false;
     /// Beyond the level, whoever isn't even suspected is waited for, for a while.
     bool all_alive = false;
     /// This node's own copy is no answer; a command that must do without the others' gets -CORRUPT.
@@ -80,6 +84,7 @@ class JoinOp final : public BusOp {
     /// Another replica has shown a heavy collection that isn't here yet: not even a write goes on then.
     bool is_behind() const { return lacks_heavy_ && (fetching_ != 0 || fetch_failed_); }
     bool enough() const;
+    bool awaits_live_replica() const;
     bool may_merge_unlogged() const;
     void ask(bool only_healthy = false);
     bool healthy_replicas_suffice() const;

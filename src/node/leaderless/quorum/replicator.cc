@@ -113,7 +113,7 @@ void Replicator::ran(ClientCore& client, const Prepared& command, Args args, con
     std::string_view changes = run.changes;
     const SlotId slot = command.one_key ? command.key.slot : key_slot(next_change(changes)->key);
     wrote_ = true;
-    if (is_replicated(*command.spec)) replicate(client, *command.spec, slot, reply);
+    if (is_replicated(*command.spec)) replicate(client, command, slot, reply);
     run.changes.clear();
     run.patched_changes.clear();
 }
@@ -147,14 +147,20 @@ void Replicator::delete_expired_keys() {
     if (peers_.local.writes_are_paused()) expired.clear();
     for (const std::string& key : expired) {
         const ShardId shard = shard_of(key_slot(key));
-        if (peers_.plans.may_expire(shard) &&
+        if (peers_.own_copy.may_expire(shard) &&
             answers_for(peers_.plans.topology(), peers_.cluster.self, shard))
             peers_.runner.run(&kExpireCommand, {"expire", key}, {}, [](std::string_view) {});
     }
     expired.clear();
 }
 
-void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId slot, const Reply& reply) {
+bool Replicator::backs_itself(const Prepared& command, ShardId shard) const {
+    const NodeId self = peers_.cluster.self;
+    if (command.one_key || !peers_.plans.ring().decides_as_one()) return peers_.fencing.backs(self, shard);
+    return peers_.fencing.backs(self, ShardPlans::shards_of(peers_.local.run().changes));
+}
+
+void Replicator::replicate(ClientCore& client, const Prepared& command, SlotId slot, const Reply& reply) {
     RunningCommand& run = peers_.local.run();
     batches_.before_write(slot, run.changes);
     const ShardId shard = shard_of(slot);
@@ -162,7 +168,7 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
     ClusterClient& state = client.cluster;
     if (client.feeder == nullptr) state.wrote_at.clear();
     if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
-    const WriteOp::Terms terms{peers_.levels.level(client, true), peers_.levels.sloppy(client)};
+    const WriteOp::Terms terms{peers_.levels.level(client, true), peers_.levels.sloppy_quorum(client)};
     if (plan.replicas.size() == 1 && plan.self_owns()) {
         state.writes->add(nullptr);
         return peers_.times.count(true, terms.level, 0);
@@ -174,9 +180,11 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
     const auto seen = deltas ? std::optional(versions_seen_by_deltas(run.changes)) : std::nullopt;
     const std::string& patched = run.patched_changes;
     const bool patches = !patched.empty() && !deltas && sends_patches(state, shard, plan);
+    const bool counts_itself = terms.level == Consistency::one || backs_itself(command, shard);
     // A batch sends all replicas the same message. An older release can't read `seen`, but the other
     // replicas need it to detect a race (invariant 2).
-    const bool may_batch = !seen || WriteGroup::all_speak(peers_, plan, MergeMessage::kRacesSince);
+    const bool may_batch =
+        counts_itself && (!seen || WriteGroup::all_speak(peers_, plan, MergeMessage::kRacesSince));
     const size_t bytes = (patches ? patched : run.changes).size();
     if (WriteGroup* const batch = may_batch ? batches_.for_write(plan, terms, bytes) : nullptr) {
         const bool waits = !batch->is_met_at_once();
@@ -184,7 +192,7 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
         const bool wants_receipt = state.request.source.origin != 0 && waits && has_reply && !patches &&
                                    batch->carries_receipts_for(state.request.source.origin);
         const std::string_view receipt =
-            wants_receipt ? make_receipt(client, spec, terms.level, reply) : std::string_view();
+            wants_receipt ? make_receipt(client, *command.spec, terms.level, reply) : std::string_view();
         const uint64_t held = waits && has_reply ? hold_reply(client, reply) : 0;
         return patches ? batch->add_patched(client, shard, patched, run.changes, held)
                        : batch->add(client, shard, run.changes, seen, receipt, held);
@@ -192,10 +200,12 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
     auto acks = std::make_shared<ReplicaAcks>();
     state.writes->add(acks);
     ReplyTicket ticket(client.replies, has_reply ? hold_reply(client, reply) : 0);
-    WriteOp::Begun begun{peers_.clock.now_ns(), peers_.fencing.pauses(), peers_.fencing.times_fenced(), seen,
-                         peers_.grantor.begin_write()};
-    auto op = std::make_unique<WriteOp>(peers_, reconciler_, shard, terms, std::move(run.changes),
-                                        std::move(acks), std::move(ticket), std::move(begun));
+    WriteOp::Begun begun{peers_.clock.now_ns(),         peers_.fencing.pauses(),
+                         peers_.fencing.times_fenced(), seen,
+                         peers_.grantor.begin_write(),  !counts_itself};
+    auto op = std::make_unique<WriteOp>(peers_, reconciler_, shard, terms.for_write(state.attempt.is_blind),
+                                        std::move(run.changes), std::move(acks), std::move(ticket),
+                                        std::move(begun));
     peers_.ops.add(std::move(op), peers_.clock.request_timeout_ms()).start();
 }
 
@@ -256,7 +266,8 @@ void Replicator::check_read(ClientCore& client, const CommandSpec& spec, Args ar
     const auto needs_next_owner = [&](const KeyRef& key) {
         const bool sloppy = peers_.levels.sloppy(client);
         const std::string_view cell = peers_.local.cells().cell(key.bytes);
-        if (sloppy && (cell.empty() || CellView::of_valid(cell).newest() <= peers_.plans.topology().before_move))
+        if (sloppy &&
+            (cell.empty() || CellView::of_valid(cell).newest() <= peers_.plans.topology().before_move))
             return false;  // the move itself copies earlier writes
         return !ReadQuorum(plan, {level, sloppy}).suffices();
     };

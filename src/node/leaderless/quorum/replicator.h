@@ -35,7 +35,8 @@ class Replicator {
     void ask_synced(const WriteAcks& writes);
 
   private:
-    void replicate(ClientCore& client, const CommandSpec& spec, SlotId slot, const Reply& reply);
+    bool backs_itself(const Prepared& command, ShardId shard) const;
+    void replicate(ClientCore& client, const Prepared& command, SlotId slot, const Reply& reply);
     bool sends_patches(const ClusterClient& state, ShardId shard, const ShardPlan& plan) const;
     std::string_view make_receipt(const ClientCore& client, const CommandSpec& spec, Consistency level,
                                   const Reply& reply);

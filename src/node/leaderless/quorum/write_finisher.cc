@@ -11,10 +11,14 @@
 
 namespace torc {
 
-BusStatus judge_resent_write(const ClusterCore& cluster, const WriteAuthor& author, std::string_view seen,
-                             std::string_view merged) {
-    if (merged.starts_with('-')) return BusStatus::refused;
-    const uint64_t fenced_in = cluster.doubted.doubted_in(author.node);
+BusStatus judge_resent_write(const PeerLayer& peers, const WriteAuthor& author, const ShardSet& shards,
+                             std::string_view seen, std::string_view merged) {
+    if (merged.starts_with('-') || !peers.fencing.backs(author.node, shards)) return BusStatus::refused;
+    // This replica may back a later run of that node, which has fetched before this write arrived.
+    const Peer* const peer = peers.plans.topology().peer(author.node);
+    if (peers.own_copy.uses_backing() && (peer == nullptr || peer->actor != author.actor))
+        return BusStatus::refused;
+    const uint64_t fenced_in = peers.cluster.doubted.doubted_in(author.node);
     if (fenced_in != 0 && fenced_in >= author.incarnation) return BusStatus::refused;
     const auto is_rival = [&author](const Dot& dot) { return dot.actor != author.actor; };
     return std::ranges::any_of(uncovered_writes(raw_reply(merged).value_or(""), seen), is_rival)
@@ -57,9 +61,9 @@ void WriteFinisher::merge_here(const MergeMessage& merge, const WriteAuthor& aut
     std::vector<std::string_view> words = {"merge"};
     for (std::string_view rest = merge.changes; const auto change = next_change(rest);)
         words.insert(words.end(), {change->key, change->cell});
-    auto answer = [&peers = peers_, op = merge.op, author,
+    auto answer = [&peers = peers_, op = merge.op, author, shards = ShardPlans::shards_of(merge.changes),
                    seen = std::string(merge.seen.value_or(""))](std::string_view merged) {
-        const AckMessage ack{op, judge_resent_write(peers.cluster, author, seen, merged)};
+        const AckMessage ack{op, judge_resent_write(peers, author, shards, seen, merged)};
         peers.ops.step(op, [&](BusOp& waiting) { return waiting.on_ack(peers.cluster.self, ack); });
     };
     peers_.runner.run(peers_.local.evicts() ? &kMergeAnywayCommand : &kMergeCommand, words, {},

@@ -24,8 +24,8 @@ struct PeerLayer;
 /// A replica's answer to a write that was sent again for `author`: `done` unless the merge failed, the author
 /// is fenced, or the replica has a write of any other actor that this one hadn't seen. `merged` is the reply
 /// of kMergeCommand, and `seen` is MergeMessage::seen.
-BusStatus judge_resent_write(const ClusterCore& cluster, const WriteAuthor& author, std::string_view seen,
-                             std::string_view merged);
+BusStatus judge_resent_write(const PeerLayer& peers, const WriteAuthor& author, const ShardSet& shards,
+                             std::string_view seen, std::string_view merged);
 
 class WriteFinisher {
   public:

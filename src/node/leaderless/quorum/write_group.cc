@@ -101,6 +101,7 @@ void WriteGroup::add_write(ClientCore& client, ShardId shard, size_t bytes, uint
     write.shard = shard;
     write.client = static_cast<uint8_t>(clients_.size() - 1);
     write.answered = is_met_at_once();
+    write.is_blind = state.attempt.is_blind;
     writes_.push_back(write);
     prefetch_for_append(messages_.data() + messages_.size(), bytes + kMessageHead);
 }
@@ -184,10 +185,10 @@ void WriteGroup::go_alone(Write& write, What what) {
             acks->replicas.push_back({.node = target.node, .link = target.link});
     }
     from.writes->add(acks);
-    auto op = std::make_unique<WriteOp>(
-        peers_, reconciler_, write.shard, terms_, changes_of(write), std::move(acks),
-        ReplyTicket(from.replies, write.reply),
-        WriteOp::Begun{born_ns_, pauses_, doubts_, seen_of(write), lease_mark_});
+    auto op =
+        std::make_unique<WriteOp>(peers_, reconciler_, write.shard, terms_.for_write(write.is_blind),
+                                  changes_of(write), std::move(acks), ReplyTicket(from.replies, write.reply),
+                                  WriteOp::Begun{born_ns_, pauses_, doubts_, seen_of(write), lease_mark_});
     WriteOp& alone =
         peers_.ops.add(std::move(op), std::max<int64_t>(deadline_ms - peers_.clock.now_ms(), 1));
     alone.go_on(epoch_, write.answered, sent);

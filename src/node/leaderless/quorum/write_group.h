@@ -79,6 +79,7 @@ class WriteGroup final : public BusOp {
         uint8_t client = 0;  // in clients_
         uint8_t heard = 0;   // a bit for each of targets_: nothing more is to come from it
         bool answered = false;
+        bool is_blind = false;
     };
     struct Target {
         NodeId node = 0;

@@ -20,6 +20,11 @@ bool may_hide_race(BusStatus status) {
     return status == BusStatus::unlike || status == BusStatus::doubted || status == BusStatus::elsewhere;
 }
 
+/// The level that the key's own replicas must meet under `sloppy-quorum auto`.
+Consistency level_of_owners(Consistency level) {
+    return level == Consistency::all ? Consistency::quorum : level;
+}
+
 }  // namespace
 
 WriteOp::WriteOp(PeerLayer& peers, Reconciler& reconciler, ShardId shard, Terms terms, std::string changes,
@@ -28,6 +33,7 @@ WriteOp::WriteOp(PeerLayer& peers, Reconciler& reconciler, ShardId shard, Terms 
       reconciler_(reconciler),
       shard_(shard),
       terms_(terms),
+      lacks_own_backing_(begun.lacks_own_backing),
       acks_(std::move(acks)),
       ticket_(std::move(ticket)),
       changes_(std::move(changes)),
@@ -39,15 +45,17 @@ WriteOp::~WriteOp() {
             peers_.grantor.note_miss(plan_->replicas[place].id, shard_, begun_.ns / 1'000'000);
 }
 
-bool WriteOp::possible(const ShardPlan& plan, Consistency level, bool sloppy, unsigned& have,
-                       unsigned& need) {
+bool WriteOp::possible(const ShardPlan& plan, Terms terms, unsigned& have, unsigned& need) {
     if (std::ranges::all_of(plan.replicas, &Replica::usable)) return true;
-    Quorum quorum(plan, level, true);
+    if (terms.sloppy == SloppyQuorum::automatic &&
+        !possible(plan, {level_of_owners(terms.level), SloppyQuorum::no}, have, need))
+        return false;
+    Quorum quorum(plan, terms.level, true);
     size_t stand_ins = plan.fallbacks.size();
     for (size_t i = 0; i < plan.replicas.size(); ++i) {
         if (plan.replicas[i].usable) {
             quorum.count(i);
-        } else if (sloppy && stand_ins > 0) {
+        } else if (terms.sloppy != SloppyQuorum::no && stand_ins > 0) {
             --stand_ins;
             quorum.count(i);
         }
@@ -65,13 +73,13 @@ void WriteOp::start() {
     hedged_ = false;
     targets_.clear();
     bool counted = plan_->self >= 0;
-    if (counted) count(static_cast<size_t>(plan_->self), false);
+    count_own_copy();
     for (size_t i = 0; i < plan_->replicas.size(); ++i) {
         const Replica& replica = plan_->replicas[i];
         if (replica.self) continue;
         if (replica.usable) {
             send_to(replica.id, i, false);
-        } else if (!counted && terms_.sloppy) {
+        } else if (!counted && terms_.sloppy != SloppyQuorum::no) {
             // We are no replica ourselves: we stand in for the first that's down.
             counted = true;
             count(i, true);
@@ -88,7 +96,7 @@ void WriteOp::go_on(uint64_t epoch, bool answered, std::span<const Sent> sent) {
     quorum_ = owners_ = Quorum(*plan_, terms_.level, true);
     started_ms_ = begun_.ns / 1'000'000;
     answered_ = answered;
-    if (plan_->self >= 0) count(static_cast<size_t>(plan_->self), false);
+    count_own_copy();
     for (const Sent& to : sent) {
         const auto replica = std::ranges::find(plan_->replicas, to.node, &Replica::id);
         if (replica == plan_->replicas.end()) continue;  // the ring is another: it's about to start anew
@@ -112,7 +120,7 @@ void WriteOp::send_to(NodeId node, size_t place, bool stand_in) {
 }
 
 void WriteOp::find_stand_in(size_t place) {
-    if (!terms_.sloppy) return;
+    if (terms_.sloppy == SloppyQuorum::no) return;
     for (const NodeId fallback : plan_->fallbacks) {
         if (fallback == peers_.cluster.self) continue;
         if (std::ranges::find(targets_, fallback, &Target::node) != targets_.end()) continue;
@@ -126,13 +134,28 @@ void WriteOp::count(size_t place, bool stand_in) {
     if (!stand_in) owners_.count(place);
 }
 
+void WriteOp::count_own_copy() {
+    if (lacks_own_backing_)
+        lacks_own_backing_ = !peers_.fencing.backs(peers_.cluster.self, ShardPlans::shards_of(changes_));
+    if (plan_->self >= 0 && !lacks_own_backing_) count(static_cast<size_t>(plan_->self), false);
+}
+
+/// A write that isn't blind could be granted again by a majority that lacks it.
+bool WriteOp::has_enough_owners() const {
+    if (terms_.sloppy != SloppyQuorum::automatic) return true;
+    Quorum needed(*plan_, level_of_owners(terms_.level), true);
+    for (size_t place = 0; place < plan_->replicas.size(); ++place)
+        if (owners_.counted(place)) needed.count(place);
+    return needed.met();
+}
+
 /// Only the key's own replicas can detect a write by another coordinator. Fallback replicas therefore count only
 /// if the awaited replicas are too few for the level, and no replica has reported a race or given an answer
 /// that may hide one.
 bool WriteOp::is_met() const {
     if (owners_.met()) return true;
     if (!quorum_.met() || std::ranges::any_of(targets_, &Target::raced)) return false;
-    if (std::ranges::any_of(targets_, &Target::objects)) return false;
+    if (std::ranges::any_of(targets_, &Target::objects) || !has_enough_owners()) return false;
     Quorum expected = owners_;
     for (const Target& target : targets_)
         if (!target.stand_in && is_awaited(target)) expected.count(target.place);
@@ -271,7 +294,7 @@ bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
         peers_.plans.note_unusable_patch(shard_);
         send_whole(*target);
     } else if (ack.status != BusStatus::doubted && !answered_) {
-        // Who has yet to hear that this node knows is sent it again, by send_again().
+        // A replica that has fenced this node, or doesn't back it yet, gets the write again by send_again().
         find_stand_in(place);
     }
     return over();
@@ -308,6 +331,7 @@ bool WriteOp::on_tick(int64_t now_ms) {
     const bool knows_better = has_heard_of_newer_ring() && peers_.plans.topology().version != plan_->version;
     if (knows_better || (!answered_ && is_of_older_ring())) restart();
     if (!has_heard_of_newer_ring()) send_again();
+    if (lacks_own_backing_ && begun_.pauses == peers_.fencing.pauses()) count_own_copy();
     if (!is_of_older_ring()) settle_if_met();  // the lease of a silent replica may have ended
     // No acknowledgement counts after a fence, and a handover or a lock may be waiting for this write.
     if (begun_.doubts != peers_.fencing.times_fenced() && !is_met()) give_up();

@@ -24,7 +24,12 @@ class WriteOp final : public BusOp {
   public:
     struct Terms {
         Consistency level = Consistency::quorum;
-        bool sloppy = true;  // stand-ins count
+        SloppyQuorum sloppy = SloppyQuorum::automatic;
+
+        /// The terms of one write. Under `auto`, fallback replicas count fully for a blind one.
+        Terms for_write(bool is_blind) const {
+            return {level, is_blind && sloppy == SloppyQuorum::automatic ? SloppyQuorum::yes : sloppy};
+        }
         friend bool operator==(const Terms&, const Terms&) = default;
     };
     /// When the write was decided.
@@ -34,6 +39,7 @@ class WriteOp final : public BusOp {
         uint64_t doubts = 0;  // Fencing::times_fenced()
         std::optional<std::string> seen;  // see MergeMessage
         std::shared_ptr<const void> mark;  // LeaseGrantor::begin_write()
+        bool lacks_own_backing = false;    // this node's own copy doesn't count yet (Fencing::backs())
     };
     WriteOp(PeerLayer& peers, Reconciler& reconciler, ShardId shard, Terms terms, std::string changes,
             std::shared_ptr<ReplicaAcks> acks, ReplyTicket ticket, Begun begun);
@@ -58,8 +64,7 @@ class WriteOp final : public BusOp {
     bool delays_handover(int64_t since_ns) const override { return !answered_ && begun_.ns <= since_ns; }
 
     /// Could the level be met by whom this node can reach now? If not, `have` and `need` say how far from it.
-    static bool possible(const ShardPlan& plan, Consistency level, bool sloppy, unsigned& have,
-                         unsigned& need);
+    static bool possible(const ShardPlan& plan, Terms terms, unsigned& have, unsigned& need);
 
   private:
     struct Target {
@@ -83,6 +88,8 @@ class WriteOp final : public BusOp {
     void reconcile(Target& target);
     bool on_reconciled(NodeId node, bool good);
     void count(size_t place, bool stand_in);
+    void count_own_copy();
+    bool has_enough_owners() const;
     bool is_met() const;
     bool is_awaited(const Target& owner) const;
     bool waits_for_lease_holder() const;
@@ -101,6 +108,7 @@ class WriteOp final : public BusOp {
     const Terms terms_;
     bool answered_ = false;
     bool hedged_ = false;
+    bool lacks_own_backing_;
     uint64_t epoch_ = 0;  // of the ring that plan_ is by
     Quorum quorum_;  // stand-ins count
     Quorum owners_;  // they don't

@@ -25,7 +25,7 @@ bool CatchUp::holds(ClientCore& client, ShardId shard) {
     ClusterClient& state = client.cluster;
     if (state.attempt.caught_up) return false;
     state.attempt.is_behind = false;
-    if (!needs_all && peers_.plans.trusts_own_copy(shard)) return false;
+    if (!needs_all && peers_.plans.is_preferred_coordinator(shard)) return false;
     const View view = current_view();
     if (std::exchange(view_, view) != view) passes_.clear();
     std::shared_ptr<Pass>& pass = passes_[needs_all ? 0 : shard];
@@ -38,8 +38,15 @@ bool CatchUp::holds(ClientCore& client, ShardId shard) {
 }
 
 bool CatchUp::holds_walk(ClientCore& client, const ShardSet& assigned) {
+    return holds_for(client, pass_for_walk(assigned, client.cluster.attempt.caught_up));
+}
+
+bool CatchUp::holds_until_compared(ClientCore& client, const ShardSet& shards) {
+    return holds_for(client, client.cluster.attempt.caught_up ? nullptr : begin(shards, true));
+}
+
+bool CatchUp::holds_for(ClientCore& client, const std::shared_ptr<Pass>& pass) {
     ClusterClient& state = client.cluster;
-    const std::shared_ptr<Pass> pass = pass_for_walk(assigned, state.attempt.caught_up);
     state.command.needs_catch_up = state.attempt.is_behind = pass != nullptr && !pass->lacking.empty();
     if (!state.attempt.is_behind) return false;
     pass->is_awaited = false;  // a walk waits for a majority, and not for the other comparisons
@@ -87,7 +94,7 @@ void CatchUp::refresh_untrusted() {
         const ShardPlan& plan = peers_.plans.plan(shard);
         // With two replicas, every majority includes this node.
         if (!plan.self_owns() || plan.owners <= 2 || plan.first < 0 ||
-            peers_.plans.trusts_own_copy(plan, shard))
+            peers_.plans.is_preferred_coordinator(plan, shard))
             continue;
         if (plan.best == plan.self && plan.first != plan.self)
             untrusted_.fallback.set(shard);
@@ -125,12 +132,12 @@ std::function<bool()> CatchUp::end_of_wait(ClientCore& client, const std::shared
     };
 }
 
-std::shared_ptr<CatchUp::Pass> CatchUp::begin(const ShardSet& shards) {
+std::shared_ptr<CatchUp::Pass> CatchUp::begin(const ShardSet& shards, bool needs_majority) {
     auto pass = std::make_shared<Pass>();
     pass->deadline_ms = peers_.clock.now_ms() + peers_.clock.request_timeout_ms() / 2;
     pass->progress_ms = peers_.clock.now_ms();
     pass->pauses = peers_.fencing.pauses();
-    for_each_shard(shards, [&](ShardId shard) { add_comparisons(*pass, shard); });
+    for_each_shard(shards, [&](ShardId shard) { add_comparisons(*pass, shard, needs_majority); });
     awaited_.push_back(pass);
     advance(pass);
     return pass;
@@ -138,20 +145,19 @@ std::shared_ptr<CatchUp::Pass> CatchUp::begin(const ShardSet& shards) {
 
 /// A replica that is catching up or has a faulty disk takes long to compare, so it is left out if the rest
 /// are a majority.
-void CatchUp::add_comparisons(Pass& pass, ShardId shard) {
-    if (peers_.plans.trusts_own_copy(shard)) return;
+void CatchUp::add_comparisons(Pass& pass, ShardId shard, bool needs_majority) {
+    if (!needs_majority && peers_.plans.is_preferred_coordinator(shard)) return;
     const ShardPlan& plan = peers_.plans.plan(shard);
     if (!plan.self_owns()) return;
     const std::span<const Replica> owners(plan.replicas.data(), plan.owners);
-    const auto is_current = [](const Replica& owner) {
-        return owner.self || (owner.alive && owner.settled && owner.disk == DiskState::healthy);
-    };
-    const bool are_enough = 2 * std::ranges::count_if(owners, is_current) > std::ssize(owners);
+    const bool are_enough =
+        2 * std::ranges::count_if(owners, &Replica::is_quick_to_compare) > std::ssize(owners);
     for (const Replica& owner : owners) {
         if (owner.self) continue;
-        if (are_enough ? is_current(owner) : owner.alive) pass.left[owner.id].push_back(shard);
+        if (are_enough ? owner.is_quick_to_compare() : owner.alive) pass.left[owner.id].push_back(shard);
         // Like any write, a script does without the replicas that are down.
-        if (owner.usable && pass.lacking.count(shard) < owners.size() / 2) pass.lacking.insert(shard);
+        if ((owner.usable || needs_majority) && pass.lacking.count(shard) < owners.size() / 2)
+            pass.lacking.insert(shard);
     }
 }
 
@@ -181,7 +187,7 @@ void CatchUp::on_timer() {
         return !pass->is_awaited && (pass->lacking.empty() || now_ms >= pass->retry_until_ms);
     });
     for (const std::shared_ptr<Pass>& pass : awaited_) {
-        std::erase_if(pass->lacking, [this](ShardId shard) { return peers_.plans.trusts_own_copy(shard); });
+        std::erase_if(pass->lacking, [this](ShardId shard) { return peers_.own_copy.is_trusted(shard); });
         for (const Comparison& again : std::exchange(pass->failed, {}))
             pass->left[again.owner].push_back(again.shard);
         advance(pass);

@@ -9,6 +9,9 @@
 // until the node has compared its shards with a majority. Later commands reuse that comparison. If it is
 // slow, the node counts as busy, so that the senders of forwarded commands wait too.
 //
+// All this is for rings without backing, and for level `one`. With backing, a coordinator waits until it is
+// current instead (node/routing/backing_waits.h), and only other nodes need holds_until_compared().
+//
 // Thread rule: its worker's thread.
 #pragma once
 
@@ -41,6 +44,9 @@ class CatchUp {
     /// writes. The check covers the shards that this node has taken over, and those that the command's sender
     /// has `assigned` to it. If the wait has timed out, the result is false and Attempt::is_behind is set.
     bool holds_walk(ClientCore& client, const ShardSet& assigned);
+    /// Pauses the command, and returns true, until these shards have been compared with a majority since its
+    /// arrival. If that has failed, the result is false and Attempt::is_behind is set.
+    bool holds_until_compared(ClientCore& client, const ShardSet& shards);
     void on_timer();
 
   private:
@@ -79,10 +85,11 @@ class CatchUp {
     View current_view() const;
     void refresh_untrusted();
     std::shared_ptr<Pass> pass_for_walk(const ShardSet& assigned, bool has_had_last_wait);
+    bool holds_for(ClientCore& client, const std::shared_ptr<Pass>& pass);
     void keep_trying(const std::shared_ptr<Pass>& pass);
     std::function<bool()> end_of_wait(ClientCore& client, const std::shared_ptr<Pass>& pass);
-    std::shared_ptr<Pass> begin(const ShardSet& shards);
-    void add_comparisons(Pass& pass, ShardId shard);
+    std::shared_ptr<Pass> begin(const ShardSet& shards, bool needs_majority = false);
+    void add_comparisons(Pass& pass, ShardId shard, bool needs_majority);
     void advance(const std::shared_ptr<Pass>& pass);
     bool has_stalled(const Pass& pass) const;
     bool is_running(const Pass& pass) const;

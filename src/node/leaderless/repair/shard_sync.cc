@@ -152,6 +152,7 @@ ShardSync::ShardSync(WorkerCore& worker, PeerLayer& peers, Reconciler& reconcile
       trimmer_(peers, copy_),
       expirer_(worker, peers, copy_, table_dues_),
       catch_up_(peers, compare_at_once(Goal::own_copy)),
+      backer_fetch_(peers, compare_at_once(Goal::own_copy)),
       lease_verifier_(peers, compare_at_once(Goal::equal_copies)),
       table_repair_(
           peers,
@@ -186,6 +187,7 @@ void ShardSync::on_timer() {
     spread_what_came_along();
     start_more();
     catch_up_.on_timer();
+    backer_fetch_.on_timer();
     expirer_.on_timer();
     reaper_.on_timer();
     table_dues_.on_timer();
@@ -348,7 +350,9 @@ bool ShardSync::start_one(ShardId shard, ShardState& state, int64_t now) {
                                                        exchange.stats().keys_differing == 0);
         ended(shard, best, good, is_equal, proves_for, exchange.stats());
     };
-    compare(shard, best, Goal::equal_copies, std::move(done));
+    // If all disks have filled up, one replica must still get in sync, or no flush could make room.
+    const bool catches_up = !cluster_.settled(shard) && !repairs_.contains(shard);
+    compare(shard, best, catches_up ? Goal::own_copy : Goal::equal_copies, std::move(done));
     return true;
 }
 

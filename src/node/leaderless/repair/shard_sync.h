@@ -31,6 +31,7 @@
 #include "node/leaderless/cleanup/expirer.h"
 #include "node/leaderless/cleanup/reaper.h"
 #include "node/leaderless/cleanup/trimmer.h"
+#include "node/leaderless/repair/backer_fetch.h"
 #include "node/leaderless/repair/catch_up.h"
 #include "node/leaderless/repair/handoff_backlog.h"
 #include "node/leaderless/repair/lease_verifier.h"
@@ -53,6 +54,7 @@ class ShardSync {
     void want_trim(std::string key) { trimmer_.want(std::move(key)); }
 
     CatchUp& catch_up() { return catch_up_; }
+    BackerFetch& backer_fetch() { return backer_fetch_; }
     LeaseVerifier& lease_verifier() { return lease_verifier_; }
 
     /// How a repair of one shard ended.
@@ -149,6 +151,7 @@ class ShardSync {
     Trimmer trimmer_;
     Expirer expirer_;
     CatchUp catch_up_;
+    BackerFetch backer_fetch_;
     LeaseVerifier lease_verifier_;
     TableRepair table_repair_;
     HandoffBacklog backlog_;

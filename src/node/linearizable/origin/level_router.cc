@@ -52,11 +52,11 @@ std::optional<Routed> LevelRouter::route_unadmitted(const RouteInput& in) {
         state->running = nullptr;
     }
     if (!is_housekeeping(in.spec()) || &in.spec() == &kFlushShardCommand) return std::nullopt;
-    return ring().has_levels() && is_replicated(in.spec()) ? route_own_command(in) : Routed::here;
+    return ring().has_levels() && is_replicated(in.spec()) ? route_own_command(in) : std::nullopt;
 }
 
 /// Only the leader expires and evicts. Elsewhere such a command does nothing; its sender will try again.
-Routed LevelRouter::route_own_command(const RouteInput& in) {
+std::optional<Routed> LevelRouter::route_own_command(const RouteInput& in) {
     Keys keys;
     GroupViews& views = parts_.leaders.views();
     bool has_one_group = true;
@@ -65,7 +65,7 @@ Routed LevelRouter::route_own_command(const RouteInput& in) {
         keys.add(ring().level_of(split_cell_name(name).key), slot);
         has_one_group &= views.group_of(shard_of(slot)) == views.group_of(shard_of(*keys.slot));
     });
-    if (!keys.has_linearizable && !keys.has_switching) return Routed::here;
+    if (!keys.has_linearizable && !keys.has_switching) return std::nullopt;
     if (keys.has_leaderless || keys.has_switching || !has_one_group) return Routed::answered;
     const GroupId group = views.group_of(shard_of(*keys.slot));
     const std::optional<LeaderPath> path = parts_.leaders.path(group);

@@ -32,7 +32,7 @@ class LevelRouter final : public LevelRouting {
     const RingTable& ring() const { return parts_.peers.plans.ring(); }
     bool has_one_group_of_all_keys() const;
     Keys keys_of(const RouteInput& in) const;
-    Routed route_own_command(const RouteInput& in);
+    std::optional<Routed> route_own_command(const RouteInput& in);
     std::optional<Routed> route_without_keys(const RouteInput& in);
     std::optional<Routed> route_wait(const RouteInput& in);
     Routed route_flush_part(const RouteInput& in, const ShardSet& shards);

@@ -30,10 +30,11 @@ enum class PauseReason : uint8_t {
     flush,        // this thread is in the middle of a large flush
     waiter,       // a key is reserved for a blocked client that has been called
     key_lock,     // a cross-shard transaction has locked a key
+    backing,      // too few replicas back this node, or it is fetching from them
 };
 inline constexpr auto kPauseReasonNames =
     std::to_array<std::string_view>({"handover", "coordinator", "catch_up", "replica", "leader", "ring",
-                                     "disk", "flush", "waiter", "key_lock"});
+                                     "disk", "flush", "waiter", "key_lock", "backing"});
 
 /// A command's first pause for one reason, by the list's own clock.
 struct PauseTime {

@@ -13,7 +13,7 @@ namespace torc {
 struct RequestPolicy {
     Consistency read = Consistency::quorum;
     Consistency write = Consistency::quorum;
-    bool sloppy = true;
+    SloppyQuorum sloppy = SloppyQuorum::automatic;
     bool strict = false;
     uint64_t max_entry_bytes = UINT64_MAX;
 

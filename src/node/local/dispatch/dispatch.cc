@@ -79,6 +79,21 @@ Outcome route_again(WorkerCore& worker, ClientCore& client) {
     return abandon_attempt(worker, client);
 }
 
+/// For a blind addition, under its locks. It would empty a key or drop a field that looks expired, although
+/// other replicas may have renewed it. So it must be routed again, as any other write.
+bool meets_expired_key(WorkerCore& worker, ClientCore& client) {
+    const auto looks_expired = [&worker](const KeyRef& key) {
+        const Record* const record = worker.run.store.lookup(0, key).record;
+        if (record == nullptr) return false;
+        const CellFacts facts = cell_facts(key.bytes, CellView::of_valid(record->value()));
+        return facts.has_expiry && facts.due_ms <= worker.now_ms;
+    };
+    if (std::ranges::none_of(worker.run.known, looks_expired)) return false;
+    client.cluster.attempt = {};
+    client.cluster.command.met_expired_key = true;
+    return true;
+}
+
 /// For a command that has taken its locks, and has changed nothing.
 Outcome refuse_attempt(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view error) {
     abandon_attempt(worker, client);
@@ -462,6 +477,9 @@ template <bool kShort>
         pause_for_reserved_keys(worker, client, spec, args))
         return abandon_attempt(worker, client);
     if (!kShort && __builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
+        return route_again(worker, client);
+    if (!kShort && __builtin_expect(client.cluster.attempt.adds_blindly, 0) &&
+        meets_expired_key(worker, client))
         return route_again(worker, client);
     if (__builtin_expect(command.same_key != 0, 0)) prefetch_pages(worker, command);
 

@@ -20,7 +20,7 @@ TEST(RequestPolicies, WhereAPolicyIsSilentTheDirectivesSpeak) {
     const RequestPolicy none = request_policy(config.live, *policies, "x");
     EXPECT_EQ(none.read, Consistency::all);
     EXPECT_EQ(none.write, Consistency::quorum);
-    EXPECT_FALSE(none.sloppy);
+    EXPECT_EQ(none.sloppy, SloppyQuorum::no);
     EXPECT_FALSE(none.strict);
     const RequestPolicy a = request_policy(config.live, *policies, "a1");
     EXPECT_EQ(a.write, Consistency::one);
@@ -28,16 +28,16 @@ TEST(RequestPolicies, WhereAPolicyIsSilentTheDirectivesSpeak) {
     // Strict is more than its other options say.
     const RequestPolicy strict = request_policy(config.live, *policies, "s1");
     EXPECT_EQ(strict.write, Consistency::quorum);
-    EXPECT_FALSE(strict.sloppy);
+    EXPECT_EQ(strict.sloppy, SloppyQuorum::no);
     EXPECT_TRUE(strict.strict);
 }
 
 TEST(RequestPolicies, SeveralKeysAskForTheMost) {
-    RequestPolicy policy{Consistency::one, Consistency::each_quorum, true, false, 100};
-    policy.join({Consistency::local_quorum, Consistency::quorum, true, true, 200});
+    RequestPolicy policy{Consistency::one, Consistency::each_quorum, SloppyQuorum::yes, false, 100};
+    policy.join({Consistency::local_quorum, Consistency::quorum, SloppyQuorum::automatic, true, 200});
     EXPECT_EQ(policy.read, Consistency::local_quorum);
     EXPECT_EQ(policy.write, Consistency::each_quorum);
-    EXPECT_TRUE(policy.sloppy);
+    EXPECT_EQ(policy.sloppy, SloppyQuorum::automatic);
     EXPECT_TRUE(policy.strict);
     EXPECT_EQ(policy.max_entry_bytes, 100u);
 }

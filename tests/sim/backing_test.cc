@@ -1,0 +1,309 @@
+// With default settings, a node that is frozen or cut off never undoes what the others have acknowledged, and
+// a short fault costs no error (docs/internals/backing.md).
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "tests/sim/leader_clients_fixture.h"
+
+namespace torc {
+namespace {
+namespace backing_test_cc {
+
+using testing::StartsWith;
+
+constexpr std::string_view kOk = "+OK\r\n";
+
+/// Machines `a_`, `b_` and `c_` are the replicas of the hash tag {t}, in that order.
+class BackedCluster : public LeaderClientsFixture {
+  protected:
+    explicit BackedCluster(unsigned nodes, const std::string& coordinators = "auto", unsigned datacenters = 1)
+        : LeaderClientsFixture({.datacenters = datacenters,
+                                .anti_entropy_seconds = 60,
+                                .threads = 2,
+                                .directives = {"--cluster-coordinators", coordinators}},
+                               nodes) {
+        const auto topology = core(0).topology();
+        const auto owners = topology->ring->owners(kShard);
+        for (unsigned machine = 0; machine < nodes; ++machine) {
+            const NodeId id = cluster_.machine(machine).id;
+            if (id == owners[0]) a_ = machine;
+            if (id == owners[1]) b_ = machine;
+            if (id == owners[2]) c_ = machine;
+            if (std::ranges::count(owners, id) == 0) others_.push_back(machine);
+        }
+    }
+
+    /// Cuts these machines off from all others, in both directions.
+    void split(const std::vector<unsigned>& side) {
+        for (const unsigned inside : side) {
+            for (unsigned outside = 0; outside < cluster_.size(); ++outside) {
+                if (std::ranges::count(side, outside) != 0) continue;
+                cluster_.net.cut(inside, outside, true);
+                cluster_.net.cut(outside, inside, true);
+            }
+        }
+    }
+    void settle() {
+        cluster_.run_for(2 * kS);
+        ASSERT_TRUE(run_until(20 * kS, [this] { return cluster_.is_quiet(); }));
+        cluster_.run_for(3 * kS);
+    }
+    void expect_everywhere(const std::string& command, std::string_view reply) {
+        for (unsigned machine = 0; machine < cluster_.size(); ++machine)
+            EXPECT_EQ(ask(machine, command), reply) << command << " on machine " << machine;
+    }
+    bool is_current(unsigned machine) {
+        const int64_t now_ms = cluster_.machine(machine).clock.monotonic_ns() / 1'000'000;
+        return now_ms < core(machine).backers.current_at_ms(kShard) + BackingAnswers::kCurrentMs;
+    }
+    /// Each machine's client sends INCR every 20 ms. Returns the replies, each with the time that it took.
+    std::vector<std::pair<std::string, int64_t>> count_during(const std::vector<unsigned>& machines,
+                                                              int64_t us,
+                                                              const std::function<void(int64_t)>& at) {
+        struct Sent {
+            Reply reply;
+            int64_t sent_us = 0, took_us = -1;
+        };
+        std::vector<Sent> sent;
+        for (int64_t now_us = 0; now_us < us + 3 * kS; now_us += 10 * kMs) {
+            at(now_us);
+            for (const unsigned machine : machines)
+                if (now_us < us && now_us % (20 * kMs) == 0)
+                    sent.push_back({send(machine, kLane, "INCR {t}n"), now_us});
+            cluster_.run_for(10 * kMs);
+            for (Sent& each : sent)
+                if (each.took_us < 0 && !each.reply->empty()) each.took_us = now_us + 10 * kMs - each.sent_us;
+        }
+        std::vector<std::pair<std::string, int64_t>> replies;
+        for (const Sent& each : sent) replies.emplace_back(*each.reply, each.took_us);
+        return replies;
+    }
+
+    const ShardId kShard = shard_of(key_slot("t"));
+    std::vector<unsigned> others_;
+};
+
+enum class Absence : uint8_t { CutOff, Frozen, FrozenWithItsClock };
+
+class AbsentFirstReplica : public BackedCluster, public testing::WithParamInterface<Absence> {
+  protected:
+    AbsentFirstReplica() : BackedCluster(3) {}
+
+    void leave() { GetParam() == Absence::CutOff ? isolate(a_) : cluster_.freeze(a_); }
+    void come_back() {
+        cluster_.net.heal();
+        cluster_.thaw(a_, GetParam() == Absence::FrozenWithItsClock);
+    }
+};
+
+TEST_P(AbsentFirstReplica, DeletesNoRenewedKey) {
+    ASSERT_EQ(ask(connect(a_), {"SET {t}s v EX 3", "SET {t}p v EX 3", "HSET {t}h f v", "EXPIRE {t}h 3",
+                                "HSET {t}f f v g w", "HEXPIRE {t}f 3 FIELDS 1 f"}),
+              "+OK\r\n+OK\r\n:1\r\n:1\r\n:2\r\n*1\r\n:1\r\n");
+    leave();
+    cluster_.run_for(1200 * kMs);
+    ASSERT_EQ(ask(connect(b_),
+                  {"EXPIRE {t}s 9000", "PERSIST {t}p", "EXPIRE {t}h 9000", "HEXPIRE {t}f 9000 FIELDS 1 f"}),
+              ":1\r\n:1\r\n:1\r\n*1\r\n:1\r\n");
+    cluster_.run_for(2 * kS);
+    // These wait for a frozen node, and are the first commands that it runs.
+    for (const char* const command : {"HSET {t}h g w", "HSET {t}f e x", "GET {t}s"}) send(a_, kLane, command);
+    cluster_.run_for(3 * kS);
+    come_back();
+    settle();
+    expect_everywhere("MGET {t}s {t}p", "*2\r\n" + bulk("v") + bulk("v"));
+    expect_everywhere("HGET {t}h f", bulk("v"));
+    expect_everywhere("HGET {t}f f", bulk("v"));
+}
+
+TEST_P(AbsentFirstReplica, UndoesNoAcknowledgedWrite) {
+    ASSERT_EQ(ask(connect(a_), {"SET {t}session v", "SETBIT {t}bits 0 1"}), "+OK\r\n:0\r\n");
+    leave();
+    cluster_.run_for(1200 * kMs);
+    ASSERT_EQ(ask(connect(b_), {"SET {t}name alice NX", "DEL {t}session", "SETBIT {t}bits 1 1"}),
+              "+OK\r\n:1\r\n:0\r\n");
+    std::vector<Reply> replies;
+    for (const char* const command : {"SET {t}name bob NX", "EXPIRE {t}session 9000", "SETBIT {t}bits 2 1",
+                                      "EVAL \"return redis.call('SETNX', KEYS[1], 'eve')\" 1 {t}name"})
+        replies.push_back(send(a_, kLane, command));
+    cluster_.run_for(3 * kS);
+    for (const Reply& reply : replies)
+        if (GetParam() == Absence::CutOff) {
+            EXPECT_THAT(*reply, StartsWith("-NOREPLICAS"));
+        }
+    come_back();
+    settle();
+    expect_everywhere("GET {t}name", bulk("alice"));
+    expect_everywhere("EXISTS {t}session", ":0\r\n");
+    expect_everywhere("GETBIT {t}bits 1", ":1\r\n");
+}
+
+INSTANTIATE_TEST_SUITE_P(Backing, AbsentFirstReplica,
+                         testing::Values(Absence::CutOff, Absence::Frozen, Absence::FrozenWithItsClock));
+
+/// The parameter is the value of `cluster-coordinators`.
+class ThreeBackers : public BackedCluster, public testing::WithParamInterface<std::string> {
+  protected:
+    ThreeBackers() : BackedCluster(3, GetParam()) {}
+};
+
+TEST_P(ThreeBackers, ALoneNodeListsNoKeys) {
+    ASSERT_EQ(ask(a_, "SET {t}old v"), kOk);
+    isolate(a_);
+    cluster_.run_for(1200 * kMs);
+    ASSERT_EQ(ask(b_, "SET {t}new v"), kOk);
+    for (int round = 0; round < 3; ++round) {  // before and after it has declared the others down
+        for (const char* const walk : {"KEYS *", "DBSIZE", "SCAN 0 COUNT 100000", "RANDOMKEY"})
+            EXPECT_THAT(ask(a_, walk), StartsWith("-NOREPLICAS")) << walk;
+    }
+    EXPECT_THAT(ask(a_, "FLUSHALL"), StartsWith("-NOREPLICAS"));
+    EXPECT_EQ(ask(a_, "TORC.WITH R ONE DBSIZE"), ":1\r\n");
+    cluster_.net.heal();
+    settle();
+    expect_everywhere("DBSIZE", ":2\r\n");
+}
+
+TEST_P(ThreeBackers, AShortPauseCostsNoErrorAndNoCatchingUp) {
+    const uint64_t unsettles = core(a_).unsettle_count();
+    const auto replies = count_during({b_, c_}, 2 * kS, [this](int64_t us) {
+        if (us == 200 * kMs) cluster_.freeze(a_);
+        if (us == 900 * kMs) cluster_.thaw(a_);
+    });
+    std::set<std::string> numbers;
+    for (const auto& [reply, took_us] : replies) {
+        EXPECT_THAT(reply, StartsWith(":"));
+        numbers.insert(reply);
+    }
+    EXPECT_EQ(numbers.size(), replies.size());
+    EXPECT_EQ(core(a_).unsettle_count(), unsettles);
+}
+
+TEST_P(ThreeBackers, AFrozenNodeHoldsNoWriteForOverASecond) {
+    const auto replies = count_during({b_, c_}, 2 * kS, [this](int64_t us) {
+        if (us == 200 * kMs) cluster_.freeze(a_);
+    });
+    for (const auto& [reply, took_us] : replies) {
+        EXPECT_THAT(reply, testing::AnyOf(StartsWith(":"), StartsWith("-INDOUBT")));
+        EXPECT_LE(took_us, kS);
+    }
+    EXPECT_THAT(replies.back().first, StartsWith(":"));
+    // The node discards what it was sent.
+    const std::string count = ask(b_, "GET {t}n");
+    cluster_.thaw(a_);
+    settle();
+    expect_everywhere("GET {t}n", count);
+}
+
+TEST_P(ThreeBackers, APipelineTakesNoMoreRoundTripsWhileTheFirstReplicaIsDead) {
+    constexpr int64_t kRoundTripUs = 40 * kMs;
+    cluster_.crash(a_);
+    cluster_.run_for(3 * kS);
+    cluster_.net.set_clog(b_, c_, kRoundTripUs / 2);
+    cluster_.net.set_clog(c_, b_, kRoundTripUs / 2);
+    std::vector<std::string> pipeline;
+    pipeline.reserve(100);
+    for (int i = 0; i < 100; ++i) pipeline.push_back(fmt::format("SET {{t}}{} v", i));
+    const Connection connection = connect(c_);
+    write(connection, pipeline);
+    cluster_.run_for(3 * kRoundTripUs);
+    EXPECT_EQ(connection.received->size(), pipeline.size() * kOk.size());
+}
+
+TEST_P(ThreeBackers, AScriptSeesTheUndeclaredKeyThatOnlyTheThirdReplicaHad) {
+    cluster_.net.cut(a_, b_, true);
+    const Reply written = send(a_, kLane, "SET {t}k v");
+    ASSERT_TRUE(run_until(kS / 2, [&] { return *written == kOk; }));
+    cluster_.crash(a_);
+    ASSERT_TRUE(run_until(kS, [this] {
+        return core(b_).topology()->peer(cluster_.machine(a_).id)->liveness != Liveness::alive;
+    }));
+    EXPECT_EQ(ask(b_, "EVAL \"return redis.call('GETSET', '{t}k', 'w')\" 1 {t}other"), bulk("v"));
+}
+
+TEST_P(ThreeBackers, OneIsCurrentSoonAfterAllHaveBackedThemselves) {
+    for (const unsigned machine : {a_, b_, c_}) isolate(machine);
+    cluster_.run_for(3 * kS);
+    for (const unsigned machine : {a_, b_, c_}) {
+        EXPECT_EQ(core(machine).promises.backed(kShard), cluster_.machine(machine).id);
+        EXPECT_FALSE(is_current(machine));
+    }
+    cluster_.net.heal();
+    EXPECT_TRUE(run_until(3 * kS, [this] { return is_current(a_) || is_current(b_) || is_current(c_); }));
+    EXPECT_EQ(ask(c_, "INCR {t}n"), ":1\r\n");
+}
+
+TEST_P(ThreeBackers, ANodeThatCanOnlySendIsReplaced) {
+    for (const unsigned machine : {b_, c_}) cluster_.net.cut(machine, a_, true);
+    EXPECT_TRUE(run_until(3 * kS, [this] { return is_current(b_); }));
+    EXPECT_FALSE(is_current(a_));
+}
+
+INSTANTIATE_TEST_SUITE_P(Backing, ThreeBackers, testing::Values("auto", "one"));
+
+class FiveBackers : public BackedCluster {
+  protected:
+    FiveBackers() : BackedCluster(5) {}
+};
+
+TEST_F(FiveBackers, OnlyOneSideGrantsALockWhileBothTakeBlindWrites) {
+    ASSERT_EQ(ask(connect(a_), {"HSET {t}renewed f v", "EXPIRE {t}renewed 3"}), ":1\r\n:1\r\n");
+    split({a_, others_[0]});
+    cluster_.run_for(1500 * kMs);
+    ASSERT_EQ(ask(b_, "PERSIST {t}renewed"), ":1\r\n");
+    for (const std::string round : {"1", "2"}) {  // before and after the sides have declared each other down
+        EXPECT_EQ(ask(b_, "SET {t}lock" + round + " b NX"), kOk);
+        EXPECT_EQ(ask(b_, "INCR {t}id"), ":" + round + "\r\n");
+        for (const unsigned machine : {a_, b_}) {
+            EXPECT_EQ(ask(machine, "SET {t}plain v"), kOk);
+            EXPECT_EQ(ask(machine, fmt::format("HSET {{t}}hash {}{} v", machine, round)), ":1\r\n");
+            EXPECT_THAT(ask(machine, "RPUSH {t}list x"), StartsWith(":"));
+        }
+        for (const std::string& command :
+             {"SET {t}lock" + round + " a NX", std::string("INCR {t}id"), std::string("HSET {t}renewed g w")})
+            EXPECT_THAT(ask(a_, command), StartsWith("-NOREPLICAS")) << command;
+    }
+    cluster_.net.heal();
+    settle();
+    expect_everywhere("MGET {t}lock1 {t}lock2 {t}id", "*3\r\n" + bulk("b") + bulk("b") + bulk("2"));
+    expect_everywhere("HLEN {t}hash", ":4\r\n");
+    expect_everywhere("LLEN {t}list", ":4\r\n");
+    expect_everywhere("HGET {t}renewed f", bulk("v"));
+}
+
+TEST_F(FiveBackers, ANodeThatReturnsMakesNoOtherCatchUp) {
+    std::vector<uint64_t> unsettles;
+    for (unsigned machine = 0; machine < 5; ++machine) unsettles.push_back(core(machine).unsettle_count());
+    for (const int64_t cut_us : {2 * kS, 10 * kS}) {
+        isolate(a_);
+        cluster_.run_for(cut_us);
+        cluster_.net.heal();
+        settle();
+        cluster_.run_for(5 * kS);
+    }
+    for (unsigned machine = 0; machine < 5; ++machine)
+        EXPECT_EQ(core(machine).unsettle_count() != unsettles[machine], machine == a_) << machine;
+}
+
+/// Each node is a datacenter of its own, and coordinates all keys there.
+class ThreeDatacenters : public BackedCluster {
+  protected:
+    ThreeDatacenters() : BackedCluster(3, "auto", 3) {}
+};
+
+TEST_F(ThreeDatacenters, KeysExpireOnlyAfterAMajorityWasRead) {
+    ASSERT_EQ(ask(connect(a_), {"SET {t}renewed v EX 3", "SET {t}left v EX 3"}), "+OK\r\n+OK\r\n");
+    isolate(a_);
+    ASSERT_EQ(ask(b_, "PERSIST {t}renewed"), ":1\r\n");
+    cluster_.run_for(4 * kS);
+    cluster_.net.heal();
+    settle();
+    cluster_.run_for(5 * kS);
+    expect_everywhere("GET {t}renewed", bulk("v"));
+    for (const unsigned machine : {a_, b_, c_}) EXPECT_EQ(core(machine).cells[kShard].keys, 1);
+}
+
+}  // namespace backing_test_cc
+}  // namespace
+}  // namespace torc
