@@ -126,6 +126,31 @@ TEST_F(ClusterWalks, AWalkThatWaitsForARestartingNodeMissesNoKey) {
     EXPECT_THAT(reply_tree(*page).items.at(1).items, testing::SizeIs(60));
 }
 
+TEST_F(ClusterWalks, AWalkThatArrivesAfterAMoveMissesNoKey) {
+    form_without_transactions(3);
+    std::string sets = "PING";
+    for (int i = 0; i < 600; ++i) sets += fmt::format("\r\nSET k{} 1", i);
+    call(1, sets);
+    cluster_.add_machine();
+    cluster_.machine(3).seeds = cluster_.machine(1).seeds;
+    ASSERT_TRUE(cluster_.start(3));
+    const auto has_joined = [this] { return core(0).topology()->ring->owned(cluster_.machine(3).id).any(); };
+    ASSERT_TRUE(
+        run_until([this] { return core(0).topology()->ring->next_owned(cluster_.machine(3).id).any(); }));
+    Reply size, keys, page;
+    for (int step = 0; step < 600 && !has_joined(); ++step) {
+        cluster_.net.stall(0, 1, cluster_.events.now_us() + 1500 * kMs);
+        size = send(0, 1, "DBSIZE"), keys = send(0, 1, "KEYS k*"), page = send(0, 1, "SCAN 0 COUNT 100000");
+        cluster_.run_for(50 * kMs);
+    }
+    ASSERT_TRUE(has_joined() && size->empty());
+    ASSERT_TRUE(run_until([&] { return !size->empty() && !keys->empty() && !page->empty(); }));
+    EXPECT_EQ(*size, ":600\r\n");
+    EXPECT_THAT(*keys, testing::StartsWith("*600\r\n"));
+    const ReplyTree scanned = reply_tree(*page);
+    EXPECT_TRUE(scanned.items.at(0).text != "0" || scanned.items.at(1).items.size() == 600);
+}
+
 TEST_F(ClusterWalks, OtherReplicasAnswerForANodeThatHasJustFailed) {
     form_without_transactions(5);
     std::string sets = "PING";

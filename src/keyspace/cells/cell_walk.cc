@@ -20,11 +20,23 @@ std::optional<uint64_t> own_scan_tag(const ClusterCore& cluster, const RingState
     return (ring.epoch * kMaxRingMembers + index) % ScanCursor::kReplicaTags;
 }
 
+/// The node that has assigned the shard asks its new replicas after this error.
+constexpr std::string_view kWalkedShardMoved = "NOREPLICAS some keys have just moved to other nodes";
+
+/// A former replica drops its keys at any moment.
+bool has_moved_away(const RunningCommand& run, ShardId shard) {
+    const RingTable& ring = *run.topology->ring;
+    const NodeId self = run.cells->cluster().self;
+    return !run.is_linearizable && !ring.owned(self).test(shard) && !ring.next_owned(self).test(shard);
+}
+
 }  // namespace
 
 uint64_t CellWalk::keys_in(ShardId shard) const {
     const int64_t keys = run_.cells->cluster().cells[shard].by_db.keys(db_);
-    return keys > 0 && covers(shard) ? static_cast<uint64_t>(keys) : 0;
+    if (keys <= 0 && run_.walked_shards == nullptr)
+        return 0;  // an assigned shard may be empty as it has moved
+    return covers(shard) && keys > 0 ? static_cast<uint64_t>(keys) : 0;
 }
 
 uint64_t CellWalk::size() const {
@@ -42,7 +54,10 @@ uint64_t CellWalk::expires() const {
 }
 
 bool CellWalk::covers(ShardId shard) const {
-    if (run_.walked_shards != nullptr) return run_.walked_shards->test(shard);
+    if (run_.walked_shards != nullptr) {
+        if (run_.walked_shards->test(shard) && has_moved_away(run_, shard)) refuse({kWalkedShardMoved});
+        return run_.walked_shards->test(shard);
+    }
     const ClusterCore& cluster = run_.cells->cluster();
     // A command must not see a part of the keys because its term ends while it runs.
     if (run_.is_linearizable && run_.topology->ring->state().has_one_group) return true;
@@ -92,6 +107,11 @@ uint64_t CellWalk::scan_step(uint64_t cursor, const Visit& visit) {
     const ScanCursor given = ScanCursor::decode(cursor);
     if (!first_shard_) first_shard_ = shard_of(given.slot);
     std::optional<ScanCursor> at = skip_ahead(given);
+    // The client's next call is routed anew. Cursor 0 would end its scan instead.
+    if (at && has_moved_away(run_, shard_of(at->slot))) {
+        if (at->encode() == 0) refuse({kWalkedShardMoved});
+        return at->encode();
+    }
     // The router has chosen this node for the first shard, even if another node covers it by now.
     if (at && (shard_of(at->slot) == first_shard_ || covers(shard_of(at->slot)))) {
         at = step_from(*at, visit);

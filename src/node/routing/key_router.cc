@@ -249,7 +249,6 @@ bool KeyRouter::must_relay_read(const RouteInput& in, const ShardPlan& plan, Sha
 
 /// After a ring step, the previous coordinator may not have the new ring yet.
 bool KeyRouter::holds_during_handover(const RouteInput& in, ShardId shard, bool relays) {
-    constexpr int64_t kRingSpreadsMs = 200;
     const auto is_over = [this, shard] { return !peers_.plans.was_reassigned(shard, kRingSpreadsMs); };
     const bool is_relayed = in.client.cluster.request.relayed;
     if (__builtin_expect(is_over() && !is_relayed, 1) || needs_backing(in.client, true)) return false;

@@ -13,6 +13,9 @@
 
 namespace torc {
 
+/// After a ring step, the other nodes normally have the new ring within this time.
+inline constexpr int64_t kRingSpreadsMs = 200;
+
 struct RouteInput {
     ClientCore& client;
     const Prepared& command;

@@ -94,7 +94,12 @@ Routed admit_walks(PeerLayer& peers, const RouteInput& in) {
 }
 
 Routed admit_forwarded_walk(PeerLayer& peers, const RouteInput& in, const ShardSet& shards) {
-    const ShardSet behind = peers.plans.ring().owned(peers.cluster.self) & ~peers.cluster.settled_shards();
+    const RingTable& ring = peers.plans.ring();
+    // The sender needs the new ring before it hears that a shard has moved.
+    const ShardSet moved = shards & ~ring.owned(peers.cluster.self) & ~ring.next_owned(peers.cluster.self);
+    if (moved.any() && peers.paused.pause(in.client, PauseReason::ring, nullptr, kRingSpreadsMs))
+        return Routed::wait;
+    const ShardSet behind = ring.owned(peers.cluster.self) & ~peers.cluster.settled_shards();
     if ((shards & behind).none() || !needs_whole_copies(peers, in.client, in.spec())) return Routed::here;
     return peers.paused.pause(in.client, PauseReason::replica, nullptr, peers.clock.request_timeout_ms())
                ? Routed::wait
