@@ -36,7 +36,7 @@ Need OwnCopy::need_of_write(const ShardPlan& plan, ShardId shard, bool is_blind,
         return Need::nothing;
     if (plan.best >= 0 && plan.best != plan.self) return Need::wait;
     if (!has_live_majority(shard)) return need_without_majority(plan, shard, is_blind, level, copies);
-    if (!is_recent(cluster_.backers.backed_at_ms(shard), BackingAnswers::kBackedMs)) return Need::wait;
+    if (!is_backed(shard)) return Need::wait;
     return is_blind ? Need::live_read : Need::quorum_read;
 }
 

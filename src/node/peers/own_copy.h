@@ -51,7 +51,10 @@ class OwnCopy {
     }
 
     bool uses_backing() const { return cluster_.promises.is_on(); }
-    /// These two need backing.
+    /// These three need backing.
+    bool is_backed(ShardId shard) {
+        return is_recent(cluster_.backers.backed_at_ms(shard), BackingAnswers::kBackedMs);
+    }
     bool is_current(ShardId shard) {
         return is_recent(cluster_.backers.current_at_ms(shard), BackingAnswers::kCurrentMs);
     }

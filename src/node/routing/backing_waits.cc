@@ -86,7 +86,14 @@ Routed BackingWaits::await_whole_shards(const RouteInput& in, const ShardSet& sh
     return in.client.cluster.attempt.is_behind ? in.refuse(too_slow) : Routed::here;
 }
 
-/// If the fetches are slow, this node counts as busy, so that the sender of a forwarded command waits too.
+/// While the fetches are slow, this node counts as busy, so that the sender of a forwarded command waits too.
+/// A wait for backing must not count: a busy node would keep the previous coordinator from releasing it.
+void BackingWaits::note_slow_fetches(const ShardSet& lacking) const {
+    bool is_backed = true;
+    for_each_shard(lacking, [&](ShardId shard) { is_backed &= peers_.own_copy.is_backed(shard); });
+    if (is_backed) peers_.cluster.loops.note_backlog();
+}
+
 Routed BackingWaits::await_fetches(const RouteInput& in, const ShardSet& lacking, std::string_view too_slow) {
     constexpr int64_t kMaxWaitMs = 10'000;
     bool has_majority = true;
@@ -100,7 +107,7 @@ Routed BackingWaits::await_fetches(const RouteInput& in, const ShardSet& lacking
                         [this, &client = in.client, lacking, begun_ms, timeout_ms,
                          topology = peers_.plans.topology().version] {
                             const int64_t now_ms = peers_.clock.now_ms();
-                            if (now_ms >= begun_ms + timeout_ms / 4) peers_.cluster.loops.note_backlog();
+                            if (now_ms >= begun_ms + timeout_ms / 4) note_slow_fetches(lacking);
                             return topology != peers_.plans.topology().version ||
                                    not_current(lacking).none() || now_ms >= begun_ms + kMaxWaitMs ||
                                    is_overdue(client, INT64_MAX);

@@ -36,6 +36,7 @@ class BackingWaits {
   private:
     bool is_overdue(const ClientCore& client, int64_t deadline_ms) const;
     Routed refuse_for_lack_of_majority(const RouteInput& in) const;
+    void note_slow_fetches(const ShardSet& lacking) const;
     Routed await_fetches(const RouteInput& in, const ShardSet& lacking, std::string_view too_slow);
 
     PeerLayer& peers_;
