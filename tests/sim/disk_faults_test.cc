@@ -397,8 +397,14 @@ class FailedLogs : public DiskFaults {
         for (const unsigned machine : {b_, c_}) fail_writes(machine);
         ask(b_, "SET {t}last v");
         // Each yields to the other if their reports cross.
-        for (const unsigned machine : {b_, c_}) core(machine).unsettle_all();
+        keep_others_out_of_sync();
         cluster_.run_for(kS);
+    }
+    /// Lasts while all logs fail. The two would soon find their copies equal, and serve the reads themselves.
+    void keep_others_out_of_sync() {
+        if (cluster_.machine(a_).process == nullptr || core(a_).disk != DiskState::unwritable) return;
+        for (const unsigned machine : {b_, c_}) core(machine).unsettle_all();
+        cluster_.events.at(cluster_.events.now_us() + 5 * kMs, [this] { keep_others_out_of_sync(); });
     }
     void add_entries(const std::string& key, int count) {
         const char* const script =

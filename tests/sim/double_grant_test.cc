@@ -79,6 +79,9 @@ TEST_P(DoubleGrantByStandIns, TwoThatMissedItDontProveEachOther) {
     const std::vector<std::string> keys = keys_of({0, 1, 2}, 40);
     cluster_.freeze(0), cluster_.freeze(1);
     cluster_.run_for(10 * kS);
+    EXPECT_EQ(granted(lock_all(2, keys, "refused", kMs)), 0u);
+    send(2, 1, "CONFIG SET sloppy-quorum yes");
+    cluster_.run_for(kS);
     ASSERT_EQ(granted(lock_all(2, keys, "one", kMs)), keys.size());
     cluster_.crash(3), cluster_.crash(4);
     cluster_.run_for(8 * kS);

@@ -144,6 +144,7 @@ TEST_F(LevelChanges, PrefixesAndGroupsChangeUnderLoad) {
 }
 
 TEST_F(LevelChanges, CopiesThatMissedWritesBecomeEqualBeforeASecondPrefixSwitches) {
+    do_without_backing();  // or the coordinator repairs the copy when its link returns
     form(3);
     ASSERT_EQ(ask(0, "TORC.RING COORDINATORS ONE"), kOk);
     ASSERT_TRUE(becomes_quiet());
