@@ -240,6 +240,21 @@ TEST_P(ThreeBackers, ANodeThatCanOnlySendIsReplaced) {
     EXPECT_FALSE(is_current(a_));
 }
 
+// The first replica is never suspected, so no fence stops its write.
+TEST_P(ThreeBackers, ALateWriteOfTheEarlierCoordinatorIsNotAcknowledged) {
+    cluster_.net.stall(a_, b_, cluster_.events.now_us() + 5 * kS);
+    cluster_.net.stall(a_, c_, cluster_.events.now_us() + 1400 * kMs);
+    const Reply late = send(a_, kLane, "SET {t}late v");
+    for (int step = 0; step < 180; ++step) {
+        cluster_.run_for(10 * kMs);
+        core(a_).unsettle_all();
+    }
+    ASSERT_TRUE(is_current(b_));
+    ASSERT_EQ(core(c_).cells[kShard].keys, 1);
+    ASSERT_EQ(core(b_).cells[kShard].keys, 0);
+    EXPECT_NE(*late, kOk);
+}
+
 INSTANTIATE_TEST_SUITE_P(Backing, ThreeBackers, testing::Values("auto", "one"));
 
 class FiveBackers : public BackedCluster {
