@@ -240,6 +240,20 @@ TEST_P(ThreeBackers, ANodeThatCanOnlySendIsReplaced) {
     EXPECT_FALSE(is_current(a_));
 }
 
+TEST_P(ThreeBackers, ANodeThatReturnsWakesItsBlockedClients) {
+    const Reply pop = send(a_, kLane, "BLPOP {t}jobs 0"),
+                entry = send(a_, kLane, "XREAD BLOCK 0 STREAMS {t}log $");
+    cluster_.run_for(kS);
+    cluster_.freeze(a_);
+    cluster_.run_for(4 * kS);
+    ASSERT_EQ(ask(b_, "RPUSH {t}jobs job"), ":1\r\n");
+    ASSERT_EQ(ask(b_, "XADD {t}log 1 f entry"), bulk("1-0"));
+    cluster_.thaw(a_);
+    cluster_.run_for(3 * kS);
+    EXPECT_THAT(*pop, testing::EndsWith(bulk("job")));
+    EXPECT_THAT(*entry, testing::EndsWith(bulk("entry")));
+}
+
 // The first replica is never suspected, so no fence stops its write.
 TEST_P(ThreeBackers, ALateWriteOfTheEarlierCoordinatorIsNotAcknowledged) {
     cluster_.net.stall(a_, b_, cluster_.events.now_us() + 5 * kS);

@@ -53,6 +53,12 @@ class LocalReplica {
     void release_locks() const { worker_.locks.release(); }
     /// Wakes the commands that are blocked on the keys in run().ready.
     void wake_blocked() const { serve_waits_later(worker_); }
+    /// Wakes those that are blocked on this cell's key, which may have got elements outside a command.
+    void wake_blocked_on(std::string_view cell_name) const {
+        const DatabaseKey awaited = run().databases.key_of(cell_name);
+        if (run().has_waiting()) run().ready.emplace_back(awaited.db, awaited.key);
+        wake_blocked();
+    }
 
     // ---- what may hold writes back
     bool is_loading() const { return node_.loading.load(std::memory_order_acquire); }

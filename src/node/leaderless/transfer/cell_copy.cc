@@ -355,6 +355,8 @@ bool CellCopy::merge(std::string_view name, std::string_view cell) {
     cells_.replace(worker_.batch, key, old, out_, CellView::of_valid(out_));
     store.commit(worker_.batch);
     worker_.node.watches.touch_cell(key.shard(), name);
+    const CellView merged = CellView::of_valid(out_);
+    if (!merged.exists() || merged.type() != ValueType::string) peers_.local.wake_blocked_on(name);
     return true;
 }
 

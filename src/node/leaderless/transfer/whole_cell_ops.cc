@@ -49,13 +49,6 @@ bool takes_cells(const LocalReplica& local, size_t bytes) {
     return local.log_takes_more() || local.may_merge_unlogged(bytes);
 }
 
-/// Wakes the commands that are blocked on the key, which may have got elements.
-void wake_waiters(const LocalReplica& local, const std::string& key) {
-    const DatabaseKey awaited = local.run().databases.key_of(key);
-    if (local.run().has_waiting()) local.run().ready.emplace_back(awaited.db, awaited.key);
-    local.wake_blocked();
-}
-
 /// Fetches a heavy collection (keyspace/cells/collection_fetch.h) over the bus, within `transfer-rate`. A key
 /// has one fetch at a time, which lasts as long as the peer answers.
 class FetchOp final : public BusOp {
@@ -131,7 +124,7 @@ class FetchOp final : public BusOp {
     bool end(bool joined) {
         fetch_->abandon();
         claim_.release();
-        if (joined) wake_waiters(local_, key_);
+        if (joined) local_.wake_blocked_on(key_);
         done_(joined);
         return true;
     }
@@ -184,7 +177,7 @@ void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& chan
     const auto tell = callback_on_worker<Result<void>>(
         peers, change.key,
         [&local, key = std::string(change.key), done = std::move(done)](const auto& joined) {
-            wake_waiters(local, key);
+            local.wake_blocked_on(key);
             done(joined.has_value());
         });
     if (!takes_it_now) return tell(fail(ErrorKind::refused, "this node is not accepting writes now"));
