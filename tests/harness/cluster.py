@@ -251,7 +251,8 @@ def insist(node, level, *command):
 
 def tag_of(node, prefix):
     """A hash tag whose first owner is this node."""
-    ranges = [(first, last) for first, last, owner, *_ in node.call("CLUSTER", "SLOTS") if owner[1] == node.port]
+    own_id = node.call("CLUSTER", "MYID")  # in network namespaces, all nodes have the same port
+    ranges = [(first, last) for first, last, owner, *_ in node.call("CLUSTER", "SLOTS") if owner[2] == own_id]
     for number in range(1000):
         tag = f"{{{prefix}:{number}}}"
         slot = node.call("CLUSTER", "KEYSLOT", tag)
