@@ -41,7 +41,7 @@ struct KeyScenario {
 
 std::span<const KeyScenario> key_scenarios();
 
-/// What the clients of one key were told.
+/// The requests on one key, with their replies.
 struct ScenarioRun {
     const KeyScenario* scenario = nullptr;
     std::string key;

@@ -121,7 +121,7 @@ std::map<std::string, WrittenKey> WalkCheck::workload_keys(DbId db, const Exempt
 void WalkCheck::judge(const Exemptions& exemptions, GuaranteeFindings& findings) const {
     for (auto [db, history] : histories_) {
         if (db < kKeptDb) history.keys = workload_keys(db, exemptions);
-        // Of two replicas, the one that has lost a key may be the only one that is up.
+        // With two copies, a walk may reach only the replica that has lost a key.
         if (db < kKeptDb && options_.fewer_copies)
             std::erase_if(history.walks, [&](const WalkResult& walk) {
                 return exemptions.has_lost_data(walk.period.until_us);

@@ -107,7 +107,8 @@ uint64_t CellWalk::scan_step(uint64_t cursor, const Visit& visit) {
     const ScanCursor given = ScanCursor::decode(cursor);
     if (!first_shard_) first_shard_ = shard_of(given.slot);
     std::optional<ScanCursor> at = skip_ahead(given);
-    // The client's next call is routed anew. Cursor 0 would end its scan instead.
+    // The client gets its cursor back, and its next call goes to a present replica. It would take cursor 0
+    // for the end of the scan, so that case is an error.
     if (at && has_moved_away(run_, shard_of(at->slot))) {
         if (at->encode() == 0) refuse({kWalkedShardMoved});
         return at->encode();

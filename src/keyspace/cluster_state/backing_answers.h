@@ -27,7 +27,7 @@ class BackingAnswers {
 
     /// The time of the latest request that a majority, with this node, has answered; or kNever.
     int64_t backed_at_ms(ShardId shard) const { return backed_ms_[shard].load(std::memory_order_acquire); }
-    /// The same for a majority that this node has also fetched from.
+    /// Like backed_at_ms(), but it counts only the replicas that this node has fetched from.
     int64_t current_at_ms(ShardId shard) const { return current_ms_[shard].load(std::memory_order_acquire); }
     /// No shard has an earlier current_at_ms(), though all may have a later one.
     int64_t all_current_at_ms() const { return all_current_ms_.load(std::memory_order_acquire); }

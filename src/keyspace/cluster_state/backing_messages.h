@@ -1,5 +1,5 @@
-// What the two sides of backing (docs/internals/backing.md) say to each other, and what both know of the
-// ring. control/peers/backing.cc has the bytes.
+// The requests and answers of backing (docs/internals/backing.md), and the view of the ring that both sides
+// use. control/peers/backing.cc encodes the messages.
 //
 // Thread rule: values.
 #pragma once

@@ -21,7 +21,7 @@ class BackingPromises {
     static constexpr int64_t kPromiseMs = 1000;
     /// For a node that this one has no link to. It is also the wait after a start.
     static constexpr int64_t kShortPromiseMs = 500;
-    /// What backed() returns while backing is off.
+    /// backed() returns this value while backing is off.
     static constexpr NodeId kAnybody = UINT64_MAX;
 
     BackingPromises(NodeId self, ActorId actor);

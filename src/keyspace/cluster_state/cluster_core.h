@@ -290,8 +290,8 @@ class ClusterCore {
     void set_gathered() { gathered_.store(true, std::memory_order_release); }
 
     // ---- was this node held for down (doubted_nodes.h)?
-    /// What it says of itself now. A higher one than before: it had been, and must catch up unless it has
-    /// missed nothing.
+    /// Sets the incarnation that this node gossips. A higher one means that the node was suspected, so it
+    /// must catch up unless it has missed nothing.
     void set_incarnation(uint64_t incarnation, bool has_missed_nothing = false);
     /// Somebody did, in this incarnation; the control plane has to refute it.
     void hear_doubt(uint64_t incarnation);
