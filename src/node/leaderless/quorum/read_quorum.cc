@@ -45,9 +45,10 @@ bool ReadQuorum::overlaps_next_quorums() const {
     const auto stays = [](const Replica& replica) { return replica.owner && replica.next_owner; };
     if (terms_.level == Consistency::one || own_damaged_) return true;
     if (std::ranges::all_of(plan_->replicas, stays)) return true;
-    // These levels must also find a write that has only one datacenter's majority.
-    const bool is_split = terms_.level == Consistency::all || terms_.level == Consistency::each_quorum;
-    const Quorum next = after_move(*plan_, is_split ? Consistency::each_quorum : terms_.level);
+    if (terms_.level == Consistency::all) return has_all_next_replicas();
+    // This level must also find a write that has only one datacenter's majority.
+    const bool is_split = terms_.level == Consistency::each_quorum;
+    const Quorum next = after_move(*plan_, terms_.level);
     return std::ranges::all_of(plan_->replicas, [&](const Replica& member) {
         Quorum unanswered = next, new_and_down = next;
         for (size_t place = 0; place < plan_->replicas.size(); ++place) {
@@ -58,6 +59,16 @@ bool ReadQuorum::overlaps_next_quorums() const {
         }
         return !member.next_owner || !unanswered.met() || (terms_.sloppy && new_and_down.met());
     });
+}
+
+/// A write at level `one` may have reached any one of them.
+bool ReadQuorum::has_all_next_replicas() const {
+    for (size_t place = 0; place < plan_->replicas.size(); ++place) {
+        const Replica& replica = plan_->replicas[place];
+        const bool is_ignored = terms_.sloppy && !replica.owner && !replica.usable;
+        if (replica.next_owner && !counted(place) && !is_ignored) return false;
+    }
+    return true;
 }
 
 }  // namespace torc

@@ -41,6 +41,8 @@ class ReadQuorum : public Quorum {
     Consistency level() const { return terms_.level; }
 
   private:
+    bool has_all_next_replicas() const;
+
     const ShardPlan* plan_ = nullptr;
     Terms terms_;
     bool own_damaged_ = false;

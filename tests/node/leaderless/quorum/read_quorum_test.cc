@@ -304,6 +304,10 @@ TEST(QuorumsOfSmallRings, AReadInEveryDatacenterOverlapsEveryWriteOfAWeakerQuoru
     expect_overlap_at_each_step({each_quorum, all});
 }
 
+TEST(QuorumsOfSmallRings, AReadAtAllOverlapsAWriteAtOne) {
+    expect_overlap_at_each_step({one, all});
+}
+
 TEST(QuorumsOfSmallRings, AWriteFromBeforeAMoveIsFoundOnceItIsCopied) {
     for (const Move& move : all_moves())
         for (const Consistency level : {quorum, local_quorum, each_quorum, all})

@@ -70,6 +70,14 @@ TEST_F(ReadsDuringAMove, SoDoesARepair) {
     EXPECT_EQ(client_->take(), "$-1\r\n");
 }
 
+TEST_F(ReadsDuringAMove, LevelAllNeedsTheNewReplicaToo) {
+    ASSERT_EQ((*client_)("TORC.WITH R all GET " + key_), "");
+    for (const NodeId id : {kB, kC}) confirm(id);
+    EXPECT_EQ(client_->take(), "");
+    confirm(kD);
+    EXPECT_EQ(client_->take(), "$-1\r\n");
+}
+
 /// The replication factor rises from one to three.
 class ReadsWhileTheFactorRises : public ReadsDuringAMove {
   protected:
@@ -82,12 +90,14 @@ class ReadsWhileTheFactorRises : public ReadsDuringAMove {
     }
 };
 
-TEST_F(ReadsWhileTheFactorRises, LevelAllAsksANewReplica) {
+TEST_F(ReadsWhileTheFactorRises, LevelAllAsksTheNewReplicas) {
     ASSERT_EQ((*client_)("CONFIG SET sloppy-quorum no read-consistency all"), "+OK\r\n");
     ASSERT_EQ((*client_)("GET " + key_), "");
     const RingTable table(ring);
-    const std::span<const NodeId> next = table.next_owners(shard_of_key(key_));
-    confirm(next[0] == self ? next[1] : next[0]);
+    for (const NodeId id : table.next_owners(shard_of_key(key_))) {
+        EXPECT_EQ(client_->take(), "");
+        if (id != self) confirm(id);
+    }
     EXPECT_EQ(client_->take(), "$-1\r\n");
 }
 
