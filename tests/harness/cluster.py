@@ -92,13 +92,14 @@ class Cluster:
             for node in self.nodes for name in ("without_leader", "transferring")))
 
     def primary_of(self, slot):
-        port = next(entry[2][1] for entry in self.nodes[0].call("CLUSTER", "SLOTS") if entry[0] <= slot <= entry[1])
-        return next(node for node in self.nodes if node.port == port)
+        owner = next(entry[2] for entry in self.nodes[0].call("CLUSTER", "SLOTS") if entry[0] <= slot <= entry[1])
+        with_port = [node for node in self.nodes if node.port == owner[1]]  # in network namespaces, that is all
+        return next(node for node in with_port if len(with_port) == 1 or node.host == owner[0].decode())
 
     def coordinator(self):
         """The node that coordinates all keys."""
-        ports = {entry[2][1] for entry in self.nodes[0].call("CLUSTER", "SLOTS")}
-        assert len(ports) == 1, f"several nodes coordinate: {ports}"
+        ids = {entry[2][2] for entry in self.nodes[0].call("CLUSTER", "SLOTS")}
+        assert len(ids) == 1, f"several nodes coordinate: {ids}"
         return self.primary_of(0)
 
     def switch_to(self, node):
