@@ -17,6 +17,8 @@ class NodeClock final : public Clock {
   public:
     /// Smaller changes of a clock don't count as steps.
     static constexpr int64_t kMinStepUs = 100'000;
+    /// Earlier bus versions state deadlines in cluster time.
+    static constexpr uint16_t kDeadlineTimeSince = 11;
 
     /// Shows the time of `machine`, which must outlive it, until an offset is set.
     NodeClock(const Clock& machine)  // NOLINT(google-explicit-constructor)
@@ -53,6 +55,23 @@ class NodeClock final : public Clock {
         offset_us_ = offset;
     }
 
+    /// The deadline time is the cluster time without its steps back. A deadline that is on its way to another
+    /// node therefore still passes when its sender gives up. It is the wall time until its offset is set.
+    int64_t deadline_time_us() const {
+        const int64_t offset = deadline_offset_us_.load();
+        return offset == kNone ? wall_us() : monotonic_us() + offset;
+    }
+    int64_t deadline_offset_us() const {
+        const int64_t offset = deadline_offset_us_.load();
+        return offset == kNone ? offset_us() : offset;
+    }
+    void set_deadline_offset_us(int64_t offset) { deadline_offset_us_ = offset; }
+    /// These convert a deadline to and from the time that a peer of that bus version uses.
+    int64_t deadline_for(uint16_t bus_version, int64_t ms) const { return ms - lead_ms(bus_version); }
+    int64_t deadline_from(uint16_t bus_version, int64_t ms) const {
+        return std::clamp<int64_t>(ms, 0, INT64_MAX / 2) + lead_ms(bus_version);
+    }
+
     /// How far the machine's wall clock has stepped forward since confirm(). The machine may have been paused
     /// for that long together with its monotonic clock, and then this clock is behind.
     int64_t possible_lag_us() const {
@@ -79,9 +98,15 @@ class NodeClock final : public Clock {
   private:
     static constexpr int64_t kNone = INT64_MIN;
 
+    int64_t lead_ms(uint16_t bus_version) const {
+        if (bus_version >= kDeadlineTimeSince || deadline_offset_us_.load() == kNone) return 0;
+        return (deadline_offset_us() - offset_us()) / 1000;
+    }
+
     const Clock& machine_;
     const int64_t created_us_;
     std::atomic<int64_t> offset_us_{kNone}, floor_us_{0}, confirmed_us_{kNone}, max_log_ms_{kNone};
+    std::atomic<int64_t> deadline_offset_us_{kNone};
 };
 
 }  // namespace torc

@@ -166,7 +166,7 @@ inline constexpr std::string_view kRunAs = "torc.as";
 struct ForwardMessage {
     uint64_t op = 0;
     uint64_t session = 0;     // of the origin's connection: forwards of one session run in order
-    int64_t deadline_ms = 0;  // cluster time
+    int64_t deadline_ms = 0;  // deadline time (base/node_clock.h)
     uint64_t stamp = 0;       // of the origin
     bool resp3 = false;
     bool readonly = false;

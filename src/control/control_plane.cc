@@ -238,7 +238,9 @@ void ControlPlane::on_tick() {
     step_down_.on_tick(state_.now_ms());
     // A command that was forwarded here as a switch of levels began waits for the end of that switch.
     const bool is_switching = cluster_.topology()->ring->state().pauses_commands();
-    busy_watch_.on_tick(state_.cluster_now(), step_down_.is_relaying() || is_switching);
+    Membership::Now deadline_now = state_.cluster_now();
+    deadline_now.wall_ms = state_.clock.deadline_time_us() / 1000;
+    busy_watch_.on_tick(deadline_now, step_down_.is_relaying() || is_switching);
     refresh_facts();
     const int64_t ms = state_.now_ms();
     state_.links.keep(state_.membership);

@@ -145,7 +145,7 @@ class ControlPlane final : public BusControl, public BusUser {
     OwnAbsence absence_;
     StepDown step_down_{cluster_, *state_.settings.level_host,
                         [this](NodeId peer) { return state_.links.version(peer); }};
-    BusyWatch busy_watch_{cluster_};
+    BusyWatch busy_watch_{cluster_, clock_sync_};
     DiskReports disk_reports_;
     WorkerHost* host_ = nullptr;
 

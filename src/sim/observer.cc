@@ -376,7 +376,7 @@ void Observer::on_received(unsigned from, unsigned to, unsigned lane, std::strin
             if (!forward || workers.empty()) continue;
             // The number may have been that of a command of the sender's earlier run.
             late_.erase({from, to, lane, forward->op});
-            const int64_t now_ms = workers[(lane - 1) % workers.size()]->now_ms;
+            const int64_t now_ms = workers[(lane - 1) % workers.size()]->deadline_time_ms;
             const DeadlineExtensions& promises = cluster_.machine(to).process->cluster().extensions;
             if (promises.latest_start_ms(cluster_.machine(from).id, forward->deadline_ms) < now_ms)
                 late_.insert({from, to, lane, forward->op});

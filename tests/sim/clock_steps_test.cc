@@ -188,6 +188,20 @@ TEST_F(WrongClusterTime, ATimeAheadOfAllClocksIsSetBack) {
         ":1\r\n:1\r\n" + bulk("2") + "$-1\r\n" + bulk("again") + "$-1\r\n");
 }
 
+TEST_F(WrongClusterTime, AForwardThatIsDelayedAcrossAStepBackDoesNotRunLate) {
+    const NodeId first = core(a_).topology()->ring->owners(shard_of(key_slot("k")))[0];
+    while (cluster_.machine(a_).id != first) a_ = std::exchange(b_, std::exchange(c_, a_));
+    step_all(-kHour);
+    cluster_.run_for(9500 * kMs);
+    ASSERT_GT(lead_us(b_), kHour - kS);
+    cluster_.net.stall(b_, a_, cluster_.events.now_us() + 4 * kS);
+    EXPECT_THAT(ask(connect(b_), {"SET k late"}), testing::StartsWith("-INDOUBT"));
+    ASSERT_LT(lead_us(a_), kS);
+    ASSERT_EQ(ask(a_, "SET k later"), "+OK\r\n");
+    cluster_.run_for(4 * kS);
+    EXPECT_EQ(ask(c_, "GET k"), bulk("later"));
+}
+
 TEST_F(WrongClusterTime, OnlyAllClocksOfAMajoritySetTheTimeBack) {
     for (const unsigned machine : {a_, b_}) cluster_.jump_clock(machine, -kHour);
     cluster_.run_for(13 * kS);

@@ -73,10 +73,9 @@ bool BusyWatch::follow_long_transfer(Membership::Now now) {
 }
 
 void BusyWatch::extend(NodeId peer, Membership::Now now, State state) {
-    const int64_t cluster_ms = now.wall_ms;
     Extension& extension = extensions_[peer];
     // After a gap, commands with an earlier deadline may have been given up.
-    if (now.monotonic_ms + kPromiseMarginMs >= extension.until_ms) extension.since_ms = cluster_ms;
+    if (now.monotonic_ms + kPromiseMarginMs >= extension.until_ms) extension.since_ms = now.wall_ms;
     extension.until_ms = extended_until_ms_;
     cluster_.extensions.extend(peer, extension.until_ms);
     int64_t since_ms = extension.since_ms;
@@ -85,8 +84,9 @@ void BusyWatch::extend(NodeId peer, Membership::Now now, State state) {
         since_ms = std::max(since_ms, long_transfer_.since_ms - DeadlineExtensions::kLongestMs);
     WireWriter message;
     message.u8(static_cast<uint8_t>(state));
-    message.i64(since_ms + kPromiseMarginMs);
-    message.i64(cluster_ms + (extension.until_ms - now.monotonic_ms) - kPromiseMarginMs);
+    const int64_t until_ms = now.wall_ms + extension.until_ms - now.monotonic_ms;
+    message.i64(clocks_.deadline_for(peer, since_ms + kPromiseMarginMs));
+    message.i64(clocks_.deadline_for(peer, until_ms - kPromiseMarginMs));
     outgoing_.push_back({peer, message.take()});
 }
 
@@ -98,6 +98,8 @@ void BusyWatch::on_message(NodeId from, std::string_view payload, Membership::No
     promise.until_ms = reader.i64();
     promise.has_long_transfer = state == State::long_transfer;
     if (!reader.finished() || promise.since_ms < 0 || cluster_.topology()->peer(from) == nullptr) return;
+    promise.since_ms = clocks_.deadline_from(from, promise.since_ms);
+    promise.until_ms = clocks_.deadline_from(from, promise.until_ms);
     cluster_.extensions.note_promise(from, promise);
     if (promise.has_long_transfer) cluster_.extensions.note_long_transfer(now.monotonic_ms);
     if (state == State::waiting) return;

@@ -17,15 +17,16 @@
 #include <vector>
 
 #include "cluster/gossip/membership.h"
+#include "control/peers/clock_sync.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
 namespace torc {
 
 class BusyWatch {
   public:
-    explicit BusyWatch(ClusterCore& cluster) : cluster_(cluster) {}
+    BusyWatch(ClusterCore& cluster, const ClockSync& clocks) : cluster_(cluster), clocks_(clocks) {}
 
-    /// Every 25 ms, with the cluster time as the wall clock.
+    /// Every 25 ms, with the deadline time as the wall clock.
     /// `is_slow`: this node delays commands for another reason than a busy thread.
     void on_tick(Membership::Now now, bool is_slow);
     /// A malformed message is ignored.
@@ -37,7 +38,7 @@ class BusyWatch {
     enum class State : uint8_t { waiting = 0, busy = 1, long_transfer = 2, lock_wait = 3 };
     /// An unbroken run of extensions.
     struct Extension {
-        int64_t since_ms = 0;  // cluster time
+        int64_t since_ms = 0;  // deadline time
         int64_t until_ms = 0;  // monotonic
     };
 
@@ -45,6 +46,7 @@ class BusyWatch {
     void extend(NodeId peer, Membership::Now now, State state);
 
     ClusterCore& cluster_;
+    const ClockSync& clocks_;
     int64_t peer_busy_until_ms_ = 0, next_extension_ms_ = 0;  // monotonic
     int64_t peer_lock_wait_until_ms_ = 0;                     // monotonic
     int64_t first_extension_ms_ = 0, extended_until_ms_ = 0;  // monotonic; of the present run, for any peer

@@ -40,12 +40,18 @@ void ClockSync::on_link_up(NodeId peer, uint16_t bus_version) {
     if (bus_version >= kSinceBusVersion) send(peer, false, clock_.monotonic_us());
 }
 
+uint16_t ClockSync::version_of(NodeId peer) const {
+    const auto found = versions_.find(peer);
+    return found == versions_.end() ? 0 : found->second;
+}
+
 void ClockSync::send(NodeId to, bool is_reply, int64_t asked_us) {
     WireWriter message;
     message.u8(is_reply ? 1 : 0);
     message.u8(is_set() ? 1 : 0);
     message.i64(asked_us);
     message.i64(clock_.monotonic_us() + (is_set() ? clock_.offset_us() : estimates_us_.at(self_)));
+    if (version_of(to) >= NodeClock::kDeadlineTimeSince) message.i64(clock_.deadline_time_us());
     outgoing_.push_back({to, message.take()});
 }
 
@@ -53,7 +59,9 @@ void ClockSync::on_message(const RingState& ring, NodeId from, std::string_view 
     WireReader reader(payload);
     const bool is_reply = reader.u8() != 0, is_theirs_set = reader.u8() != 0;
     const int64_t asked_us = reader.i64(), time_us = reader.i64(), now_us = clock_.monotonic_us();
-    if (!reader.finished() || time_us < 0 || time_us > kMaxClockUs || asked_us < 0) return;
+    const int64_t deadline_time_us = reader.left() != 0 ? reader.i64() : 0;
+    if (!reader.finished() || std::min({time_us, deadline_time_us, asked_us}) < 0) return;
+    if (std::max(time_us, deadline_time_us) > kMaxClockUs) return;
     if (is_reply && asked_us > now_us) return;
     if (!is_reply) send(from, true, asked_us);
     if ((ring.cluster_id != 0 && ring.member(from) == nullptr) || has_older_member(ring)) return;
@@ -62,6 +70,7 @@ void ClockSync::on_message(const RingState& ring, NodeId from, std::string_view 
     const int64_t min_us = time_us - now_us;
     const int64_t max_us = min_us + (is_reply ? now_us - asked_us : kAssumedDelayUs);
     if (is_set()) {
+        if (is_theirs_set) advance_deadline_time(deadline_time_us - now_us);
         if (is_reply && is_theirs_set) compare(std::clamp(clock_.offset_us(), min_us, max_us), asked_us);
         return;
     }
@@ -69,6 +78,7 @@ void ClockSync::on_message(const RingState& ring, NodeId from, std::string_view 
     const int64_t theirs_us = min_us <= own_us && own_us <= max_us ? own_us : min_us;
     if (is_theirs_set) {
         move_to(theirs_us);
+        advance_deadline_time(deadline_time_us - now_us);
         is_set_ = true;
     } else if (ring.cluster_id != 0) {
         estimates_us_[from] = theirs_us;
@@ -184,7 +194,7 @@ void ClockSync::step_back_if_ahead(std::optional<int64_t> latest_us) {
         "The cluster time was {} ms ahead of all machines' clocks, and is set back. Existing keys "
         "expire that much later",
         lead_us / 1000);
-    clock_.set_offset_us(*latest_us);
+    move_to(*latest_us);
     is_set_ = true;
     ahead_since_us_.reset();
 }
@@ -209,7 +219,14 @@ void ClockSync::accept_reference() {
 void ClockSync::move_to(int64_t offset_us) {
     if (const int64_t step_us = offset_us - clock_.offset_us(); std::abs(step_us) > kClocksAgreeUs)
         log_notice("The cluster time on this node moves by {:+} ms", step_us / 1000);
+    // An estimate may be far ahead, and no member has taken it.
+    clock_.set_deadline_offset_us(is_set() ? std::max(clock_.deadline_offset_us(), offset_us) : offset_us);
     clock_.set_offset_us(offset_us);
+}
+
+/// All members take the latest deadline time, so none of them has to go back.
+void ClockSync::advance_deadline_time(int64_t offset_us) {
+    if (offset_us > clock_.deadline_offset_us() + kClockNoiseUs) clock_.set_deadline_offset_us(offset_us);
 }
 
 }  // namespace torc

@@ -8,7 +8,7 @@
 //   it is ahead   of every running member's clock for 10 s: it steps back to the latest of those clocks
 //
 // The reference thus chooses among the members' times but never replaces them, so a forward step of any
-// number of wall clocks changes nothing.
+// number of wall clocks changes nothing. The members also share a deadline time, which never goes back.
 //
 // Thread rule: the control thread, except is_set().
 #pragma once
@@ -52,8 +52,14 @@ class ClockSync {
     bool is_set() const { return is_set_.load(); }
     /// The reference minus the cluster time.
     int64_t skew_ms() const { return reference_us_ ? (*reference_us_ - clock_.offset_us()) / 1000 : 0; }
+    /// As in NodeClock, by the version of the link to that peer.
+    int64_t deadline_for(NodeId peer, int64_t ms) const { return clock_.deadline_for(version_of(peer), ms); }
+    int64_t deadline_from(NodeId peer, int64_t ms) const {
+        return clock_.deadline_from(version_of(peer), ms);
+    }
 
   private:
+    uint16_t version_of(NodeId peer) const;
     void send(NodeId to, bool is_reply, int64_t asked_us);
     void ask_next_peers();
     bool has_older_member(const RingState& ring) const;
@@ -65,6 +71,7 @@ class ClockSync {
     void step_back_if_ahead(std::optional<int64_t> latest_us);
     void slew(int64_t elapsed_us);
     void move_to(int64_t offset_us);
+    void advance_deadline_time(int64_t offset_us);
 
     NodeClock& clock_;
     const NodeId self_;

@@ -24,7 +24,7 @@ class DeadlineExtensions {
     static constexpr NodeId kAnyPeer = 0;
 
     /// The sender gives up no forwarded command before `until_ms`, unless its deadline was before `since_ms`.
-    /// Both are cluster time.
+    /// Both are deadline time (base/node_clock.h).
     struct Promise {
         int64_t since_ms = 0;
         int64_t until_ms = 0;
@@ -39,7 +39,7 @@ class DeadlineExtensions {
     /// True if a request to this peer must keep waiting, although its deadline has passed.
     bool is_extended(NodeId peer, int64_t deadline_ms, int64_t now_ms) const;
 
-    // ---- commands that peers forward. Times are cluster time.
+    // ---- commands that peers forward. Times are deadline time.
     void note_promise(NodeId peer, const Promise& promise);
     /// The latest time at which the peer's command may start. It is never before `deadline_ms`.
     int64_t latest_start_ms(NodeId peer, int64_t deadline_ms) const;

@@ -27,8 +27,11 @@ class LocalReplica {
     const std::vector<ClientCore*>& clients() const { return worker_.clients; }
     /// The cluster's wall-clock time at the start of this loop iteration.
     int64_t wall_ms() const { return worker_.now_ms; }
+    /// The time for the deadlines of forwarded commands, at that moment (base/node_clock.h).
+    int64_t deadline_time_ms() const { return worker_.deadline_time_ms; }
     /// Later than that only while the node can't rule out that its machine was paused.
-    int64_t latest_wall_ms() const { return worker_.now_ms + worker_.possible_lag_ms; }
+    int64_t latest_deadline_time_ms() const { return worker_.deadline_time_ms + worker_.possible_lag_ms; }
+    const NodeClock& clock() const { return node_.environment.clock; }
     const LiveSettings& settings() const { return node_.config.live; }
 
     // ---- the data

@@ -60,7 +60,7 @@ int64_t PeerLayer::wait_within_deadline_ms(const ClientCore& client, int64_t wai
     constexpr int64_t kRefusalLeadMs = 200;
     const int64_t deadline_ms = client.cluster.request.deadline_ms;
     if (deadline_ms == 0) return wait_ms;
-    return std::clamp<int64_t>(deadline_ms - local.wall_ms() - kRefusalLeadMs, 1, wait_ms);
+    return std::clamp<int64_t>(deadline_ms - local.deadline_time_ms() - kRefusalLeadMs, 1, wait_ms);
 }
 
 void PeerLayer::relay_events(const CommandEvents& command) {

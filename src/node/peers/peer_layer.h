@@ -40,17 +40,17 @@ struct PeerLayer {
     /// The result expires when all work that may hold cells on this thread now has ended. A GC epoch waits
     /// for that. Don't call it again before then.
     std::weak_ptr<void> mark_work();
-    /// The cluster time until which a command may start: its deadline, or later if the node that forwarded it
-    /// has promised to wait. A node that only relays the command can't promise that.
+    /// The deadline time until which a command may start: its deadline, or later if the node that forwarded
+    /// it has promised to wait. A node that only relays the command can't promise that.
     int64_t latest_start_ms(const ForwardSource& source, int64_t deadline_ms) const;
     bool is_too_late(const ForwardSource& source, int64_t deadline_ms) const {
-        return __builtin_expect(deadline_ms < local.wall_ms(), 0) &&
-               latest_start_ms(source, deadline_ms) < local.wall_ms();
+        return __builtin_expect(deadline_ms < local.deadline_time_ms(), 0) &&
+               latest_start_ms(source, deadline_ms) < local.deadline_time_ms();
     }
     /// The stricter check for a command that has just arrived, which its sender can send again.
     bool may_be_too_late(const ForwardSource& source, int64_t deadline_ms) const {
-        return __builtin_expect(deadline_ms < local.latest_wall_ms(), 0) &&
-               latest_start_ms(source, deadline_ms) < local.latest_wall_ms();
+        return __builtin_expect(deadline_ms < local.latest_deadline_time_ms(), 0) &&
+               latest_start_ms(source, deadline_ms) < local.latest_deadline_time_ms();
     }
     /// Shortens the wait of a forwarded command, so that a refusal reaches its sender before that reports
     /// INDOUBT.

@@ -50,7 +50,6 @@ BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& me
     settings.write_level = message.write_level;
     settings.must_watch = message.watches;
     settings.relayed = message.relayed;
-    settings.deadline_ms = message.deadline_ms;
     settings.source = {link.number, message.op, link.peer, message.stamp};
     settings.sender = {
         link.number, message.session,
@@ -66,9 +65,13 @@ BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& me
 
 void ForwardServer::serve(PeerLink& link, const ForwardMessage& message, const KeyRef& hashed) {
     ClusterCounters::add(peers_.cluster.counters.forwards_served);
+    const int64_t deadline_ms = peers_.local.clock().deadline_from(link.version(), message.deadline_ms);
+    if (peers_.may_be_too_late({link.number, message.op}, deadline_ms) && !mutant("late-forward-run"))
+        return answer(link.number, message.op, BusStatus::too_late);
     if (const BusStatus status = admit(link, message, hashed); status != BusStatus::done)
         return answer(link.number, message.op, status);
     BusExecutor::Settings settings = settings_of(link, message);
+    settings.deadline_ms = deadline_ms;
     if (__builtin_expect(renamed_.any(), 0)) {
         const std::string_view removed = removed_command(message);
         if (!removed.empty() && !message.transaction) {
@@ -88,8 +91,6 @@ void ForwardServer::serve(PeerLink& link, const ForwardMessage& message, const K
 
 /// Returns `done` if the request may run here.
 BusStatus ForwardServer::admit(const PeerLink& link, const ForwardMessage& message, const KeyRef& hashed) {
-    if (peers_.may_be_too_late({link.number, message.op}, message.deadline_ms) && !mutant("late-forward-run"))
-        return BusStatus::too_late;
     // The sender is alive, so a node that knows no usable peer has just started and will know one soon.
     if (!peers_.cluster.gathered() || !peers_.plans.has_usable_peer()) return BusStatus::later;
     // A transaction that watches here ends here, even if its keys have another coordinator by now.

@@ -12,9 +12,9 @@ namespace torc {
 bool BackingWaits::is_overdue(const ClientCore& client, int64_t deadline_ms) const {
     constexpr int64_t kRefusalLeadMs = 200;
     const RequestOptions& request = client.cluster.request;
-    if (request.deadline_ms != 0 && peers_.local.wall_ms() + kRefusalLeadMs >= request.deadline_ms &&
-        peers_.local.wall_ms() + kRefusalLeadMs >=
-            peers_.latest_start_ms(request.source, request.deadline_ms))
+    const int64_t soon_ms = peers_.local.deadline_time_ms() + kRefusalLeadMs;
+    if (request.deadline_ms != 0 && soon_ms >= request.deadline_ms &&
+        soon_ms >= peers_.latest_start_ms(request.source, request.deadline_ms))
         return true;
     const int64_t now_ms = peers_.clock.now_ms();
     return now_ms >= deadline_ms &&

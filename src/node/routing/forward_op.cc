@@ -34,9 +34,11 @@ void ForwardOp::start() {
     message.op = number | (is_relay ? ForwardSource::kRelayBit : 0);
     message.op |= uint64_t{request_.trace.flags} << ForwardSource::kTraceShift;
     message.session = request_.session;
-    const int64_t wall_ms = peers_.local.wall_ms();
-    message.deadline_ms = wall_ms + request_.deadline_ms - peers_.clock.now_ms();
-    message.stamp = cluster.stamps.next(wall_ms);
+    const uint16_t version = peers_.links.version_of(target_);
+    const int64_t left_ms = request_.deadline_ms - peers_.clock.now_ms();
+    message.deadline_ms =
+        peers_.local.clock().deadline_for(version, peers_.local.deadline_time_ms() + left_ms);
+    message.stamp = cluster.stamps.next(peers_.local.wall_ms());
     message.resp3 = request_.resp3;
     message.readonly = request_.readonly;
     message.read_level = request_.read_level;
@@ -45,8 +47,7 @@ void ForwardOp::start() {
     message.watches = request_.watches;
     message.relayed = request_.relayed;
     message.local = request_.local;
-    if (request_.user && peers_.links.version_of(target_) >= ForwardMessage::kUserSince)
-        message.user = *request_.user;
+    if (request_.user && version >= ForwardMessage::kUserSince) message.user = *request_.user;
     message.packed = &request_.commands;
     if (request_.finishable) {
         const Peer* const peer = peers_.plans.topology().peer(target_);

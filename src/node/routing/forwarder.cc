@@ -102,7 +102,7 @@ Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
                           plan.self_stepped_down();
         if (state.request.deadline_ms != 0 && !request.waits) {
             const int64_t left_ms = peers_.latest_start_ms(state.request.source, state.request.deadline_ms) -
-                                    peers_.local.wall_ms();
+                                    peers_.local.deadline_time_ms();
             request.deadline_ms = peers_.clock.now_ms() + std::max<int64_t>(left_ms, 1);
         }
         state.forwards_astray = true;  // its writes are relayed, but its reads are answered here

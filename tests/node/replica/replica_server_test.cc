@@ -95,6 +95,21 @@ TEST_F(Serving, WhatHasWaitedPastItsDeadlineIsNotRun) {
     EXPECT_EQ(core().cells[shard_of(key_slot(key_))].keys.load(), 0);
 }
 
+TEST_F(Serving, OnlyAnOlderPeerStatesItsDeadlinesInClusterTime) {
+    begin({kB, kC}, {"--write-consistency", "one"});
+    NodeClock& time = node->core().environment.clock;
+    time.set_deadline_offset_us(time.offset_us() + 60'000'000);
+    ForwardMessage message = forward({"SET", key_, "v"});
+    EXPECT_EQ(run(message, BusStatus::too_late), "");
+    message.deadline_ms += 60'000;
+    EXPECT_EQ(run(message), "+OK\r\n");
+    link_of(kB, false)->speaks = NodeClock::kDeadlineTimeSince - 1;
+    message.deadline_ms -= 60'000;
+    EXPECT_EQ(run(message), "+OK\r\n");
+    message.deadline_ms -= 1100;
+    EXPECT_EQ(run(message, BusStatus::too_late), "");
+}
+
 TEST_F(Serving, AWriteForWhichTheDiskHasFilledUpWhileItWaitedGoesElsewhere) {
     begin();
     Connection& admin = connect();

@@ -70,7 +70,7 @@ class Trimmer::TrimOp final : public BusOp {
         PeerLayer& peers = trimmer_.peers_;
         if (peers.plans.topology().ring->epoch() != epoch_ || peers.fencing.pauses() != pauses_) return true;
         BusExecutor::Settings settings;
-        settings.deadline_ms = peers.local.wall_ms() + kRunWithinMs;
+        settings.deadline_ms = peers.local.deadline_time_ms() + kRunWithinMs;
         peers.runner.run(&kTrimCommand, std::move(words_), settings, [](std::string_view) {});
         return true;
     }

@@ -117,7 +117,7 @@ struct RequestOptions {
     bool must_watch = false;  // an EXEC: refused where no key is watched (ForwardMessage::watches)
     bool scripts_cross_slots = false;  // a leader has taken back this script, or one before it
     bool relayed = false;     // a forward that mustn't go on to a third node
-    int64_t deadline_ms = 0;  // cluster time; what hasn't begun by then isn't run. 0: none
+    int64_t deadline_ms = 0;  // deadline time; what hasn't begun by then isn't run. 0: none
     ForwardSource source = {};
     CommandSender sender = {};
     std::shared_ptr<const ShardSet> walked_shards = nullptr;  // from the prefix kForShards

@@ -157,6 +157,7 @@ void WorkerCore::forget(ClientCore& client) {
 void WorkerCore::read_clock() {
     const NodeClock& clock = node.environment.clock;
     possible_lag_ms = clock.possible_lag_us() / 1000;  // first, because a lag ends after the time has moved
+    if (node.cluster != nullptr) deadline_time_ms = clock.deadline_time_us() / 1000;
     const int64_t before_ms = std::exchange(now_ms, clock.wall_ms());
     const int64_t back_ms = before_ms - now_ms;
     if (__builtin_expect(back_ms < NodeClock::kMinStepUs / 1000, 1)) return;

@@ -69,7 +69,8 @@ struct WorkerCore : ClientThread {
     std::vector<Prepared> prepared;
     std::vector<std::pair<DbId, KeyRef>> previewed;  // of other connections' next commands; without their bytes
     ShortPath short_path;
-    int64_t possible_lag_ms = 0;  // of `now_ms` (base/node_clock.h)
+    int64_t deadline_time_ms = 0;  // on a cluster only (base/node_clock.h)
+    int64_t possible_lag_ms = 0;   // of that time
 
     // ---- the running command
     WriteBatch batch;
@@ -111,7 +112,7 @@ struct WorkerCore : ClientThread {
     std::unique_ptr<ClusterHooks> coordinator;  // null on a single server
 
     void begin_turn();
-    /// Sets `now_ms` and `possible_lag_ms`.
+    /// Sets `now_ms`, `deadline_time_ms` and `possible_lag_ms`.
     void read_clock();
     void end_turn();
     void on_timer();

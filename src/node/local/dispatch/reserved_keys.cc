@@ -27,7 +27,7 @@ int64_t reservation_timeout_ms(const WorkerCore& worker, const ClientCore& clien
     const int64_t deadline_ms = client.cluster.request.deadline_ms;
     if (deadline_ms == 0) return most_ms;
     const int64_t margin_ms = worker.node.config.live.cluster_request_timeout_ms.load() / 2;
-    return std::min(most_ms, deadline_ms - worker.now_ms - margin_ms);
+    return std::min(most_ms, deadline_ms - worker.deadline_time_ms - margin_ms);
 }
 
 /// `holder` and `budget` may be null.
