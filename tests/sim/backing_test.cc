@@ -254,6 +254,23 @@ TEST_P(ThreeBackers, ANodeThatReturnsWakesItsBlockedClients) {
     EXPECT_THAT(*entry, testing::EndsWith(bulk("entry")));
 }
 
+// The previous coordinator keeps its shards for as long as a node is busy.
+TEST_P(ThreeBackers, AWalkThatWaitsForBackingExtendsNoDeadlines) {
+    const auto now_ms = [this](unsigned machine) {
+        return cluster_.machine(machine).clock.monotonic_ns() / 1'000'000;
+    };
+    for (const unsigned machine : {a_, b_, c_}) core(machine).promises.turn_on(now_ms(machine) + 2200);
+    cluster_.run_for(kS);
+    const Reply count = send(a_, kLane, "DBSIZE");
+    for (int step = 0; step < 110; ++step) {
+        cluster_.run_for(10 * kMs);
+        ASSERT_FALSE(core(a_).extensions.is_extended(DeadlineExtensions::kAnyPeer, now_ms(a_), now_ms(a_)));
+    }
+    EXPECT_EQ(*count, "");
+    cluster_.run_for(kS);
+    EXPECT_EQ(*count, ":0\r\n");
+}
+
 // The first replica is never suspected, so no fence stops its write.
 TEST_P(ThreeBackers, ALateWriteOfTheEarlierCoordinatorIsNotAcknowledged) {
     cluster_.net.stall(a_, b_, cluster_.events.now_us() + 5 * kS);
