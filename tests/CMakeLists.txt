@@ -101,6 +101,13 @@ target_compile_definitions(transaction_mutants PUBLIC TORC_MUTANTS)
 target_compile_options(transaction_mutants PRIVATE -O1)
 set_target_properties(transaction_mutants PROPERTIES UNITY_BUILD ON EXPORT_COMPILE_COMMANDS OFF)
 
+# The tests that scripts/mutant-tests.txt names. Only scripts/mutants builds them, with the planted bugs.
+add_executable(mutants_test EXCLUDE_FROM_ALL
+  enable_mutant.cc keyspace/cluster_state/backing_sides_test.cc sim/backing_test.cc)
+target_include_directories(mutants_test PRIVATE ${CMAKE_SOURCE_DIR})
+target_compile_definitions(mutants_test PRIVATE TORC_MUTANTS)
+target_link_libraries(mutants_test PRIVATE torc_sim_cluster torc_sim fixed_seed GTest::gmock GTest::gtest_main)
+
 foreach(folder base tls resp client types rdb import export tools verify script engine cluster consensus repl transaction commands stats health http sentinel bus keyspace control node sim server scenarios)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cc)
   if(NOT sources)
