@@ -159,6 +159,7 @@ void Observer::on_ran(unsigned machine) {
     if (!can_look(machine)) return;
     look_for_alive(machine);
     look_for_pause(machine);
+    look_for_backing_change(machine);
     look_for_settled(machine);
     const Lsn last = cluster_.machine(machine).process->node().core().store->log().last_lsn();
     Machine& state = at(machine);
@@ -404,8 +405,9 @@ int64_t Observer::unasked_since(const Watched& key, const Dot& dot, unsigned mac
     if (dot.actor != at(machine).actor || !can_look(machine)) return INT64_MAX;
     ShardPlans& decider = plans(machine);
     const int64_t now = cluster_.events.now_us();
-    // Trusted when it decided, and not any more at the end of the turn.
-    if (trusts_copy(machine, key.shard) || now - at(machine).unsettled_us < kTurnUs) return INT64_MAX;
+    // It may have trusted its copy when it decided, and have left sync or lost a link later in the turn.
+    const int64_t changed_us = std::max(at(machine).unsettled_us, at(machine).backing_changed_us);
+    if (trusts_copy(machine, key.shard) || now - changed_us < kTurnUs) return INT64_MAX;
     const auto asked = key.asked.find(machine);
     if (asked != key.asked.end() && asked->second >= now - kAskedUs) return INT64_MAX;
     int64_t since = INT64_MAX;
@@ -437,6 +439,12 @@ void Observer::look_for_pause(unsigned machine) {
     const int64_t now_us = clock.monotonic_ns() / 1000, offset_us = clock.wall_us() - now_us;
     if (offset_us - std::exchange(at(machine).wall_offset_us, offset_us) >= 2000)
         at(machine).paused_at_ms = now_us / 1000;
+}
+
+void Observer::look_for_backing_change(unsigned machine) {
+    const uint64_t version = cluster_.machine(machine).process->cluster().backers.version();
+    if (std::exchange(at(machine).backing_version, version) != version)
+        at(machine).backing_changed_us = cluster_.events.now_us();
 }
 
 /// Another datacenter's writes, and those to keys with fewer copies, may be missing from a current copy.

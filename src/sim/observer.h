@@ -115,6 +115,8 @@ class Observer final : public SimWatcher {
         uint64_t unsettles = 0;              // ClusterCore::unsettle_count()
         int64_t unsettled_us = 0;
         int64_t settling_us = 0;  // when it was last looked whether anything was settled
+        uint64_t backing_version = 0;  // BackingAnswers::version()
+        int64_t backing_changed_us = 0;
         int64_t wall_offset_us = 0;  // its wall clock minus its monotonic clock
         int64_t paused_at_ms = 0;    // monotonic: the last step of its wall clock, which voids its backing
     };
@@ -141,6 +143,7 @@ class Observer final : public SimWatcher {
     void look_for_settled(unsigned machine);
     void check_settled(const Watched& key, unsigned machine);
     void look_for_pause(unsigned machine);
+    void look_for_backing_change(unsigned machine);
     bool is_current(unsigned machine, ShardId shard);
     /// True if the machine may run a write on its own copy alone.
     bool trusts_copy(unsigned machine, ShardId shard);
