@@ -6,7 +6,7 @@ The inputs of a test are:
   - its own files: the sources of those programs, the files and folders in its command, and the files beside these
     that aren't other tests
   - each file whose name one of its own files has in quotes, such as a header or a page of the manual, and so on
-  - the files that scripts/test-inputs.txt gives it, which include all of src
+  - the files that scripts/test-inputs.txt gives it, which include the product's sources
   - the versions of the installed packages that scripts/setup asks for, and the caller's TORC_ and GTEST_ variables
 
 The commit is not an input. Nothing needs to be built: cmake/torc_test.cmake lists the tests when a build is
@@ -84,7 +84,7 @@ def ending_in(name: str) -> set[str]:
 @functools.cache
 def quoted_in(path: str) -> set[str]:
     if path.startswith(("src/", "scripts/")) or path.endswith(".md"):
-        return set()  # all of src counts anyway, the table has what scripts read, and a page reads nothing
+        return set()  # the table has src and what scripts read, and a page reads nothing
     return {found for name in QUOTED_FILE.findall(Path(path).read_bytes()) for found in ending_in(name.decode())}
 
 
