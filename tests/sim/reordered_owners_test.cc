@@ -32,6 +32,25 @@ TEST_F(ReorderedOwners, AKeyWithOneCopyIsFoundThroughoutASwitch) {
     }
 }
 
+TEST_F(ReorderedOwners, AWalkThatArrivesAfterASwitchMissesNoKey) {
+    using testing::AnyOf, testing::StartsWith;
+    form(3);
+    for (unsigned i = 0; i < 300; ++i) send(0, 1, fmt::format("SET k{} 1", i));
+    for (const std::string mode : {"ONE", "ALL"}) {
+        cluster_.run_for(5 * kS);
+        for (const unsigned late : {1U, 2U})
+            cluster_.net.stall(0, late, cluster_.events.now_us() + 700 * kMs);
+        const Reply keys = send(0, 1, "KEYS k*"), size = send(0, 1, "DBSIZE");
+        send(1, 1, "TORC.RING COORDINATORS " + mode);
+        cluster_.run_for(15 * kS);
+        EXPECT_THAT(*keys, AnyOf(StartsWith("*300\r\n"), StartsWith("-"))) << mode;
+        EXPECT_THAT(*size, AnyOf(":300\r\n", StartsWith("-"))) << mode;
+        const Reply later = send(0, 1, "DBSIZE");
+        cluster_.run_for(kS);
+        EXPECT_EQ(*later, ":300\r\n") << mode;
+    }
+}
+
 TEST_F(ReorderedOwners, AKeyIsUnavailableUntilItsFormerReplicaIsBack) {
     form(3);
     const NodeId first = core(0).topology()->ring->owners(0).front();

@@ -31,6 +31,16 @@ Copies min_copies_of_walk(const KeyPlacement& placement, const CommandSpec& spec
     return copies;
 }
 
+/// Returns those of the shards whose keys with so few copies this node doesn't keep.
+ShardSet not_kept(PeerLayer& peers, const ShardSet& shards, Copies copies) {
+    const RingTable& ring = peers.plans.ring();
+    ShardSet lacking;
+    for_each_shard(shards, [&](ShardId shard) {
+        lacking[shard] = ring.rank(ring.owners(shard), peers.cluster.self) >= copies;
+    });
+    return lacking;
+}
+
 /// The error of a walk for which these shards lack a whole copy.
 std::string_view refusal_for_shards(PeerLayer& peers, const ShardSet& lacking, Copies copies) {
     for (const FormerReplica& former : peers.plans.topology().former_replicas) {
@@ -67,6 +77,18 @@ std::string_view refusal_of_walk(PeerLayer& peers, const ClientCore& client, con
     return refusal_for_shards(peers, ~whole, copies);
 }
 
+/// A ring step may have given the keys with fewer copies other replicas since the sender chose this node.
+std::string_view refusal_of_forwarded_walk(PeerLayer& peers, const RouteInput& in, ShardSet shards) {
+    if ((shards & peers.plans.ring().owned(peers.cluster.self) & ~peers.cluster.settled_shards()).any())
+        return kWalkIsEarly;
+    const Copies copies = min_copies_of_walk(peers.cluster.placement, in.spec(), in.args);
+    if (copies == kAllOwners) return {};
+    for (ShardId shard = 0; in.client.cluster.request.walked_shards == nullptr && shard < kShards; ++shard)
+        if (shown_owner(peers.plans.topology(), peers.cluster, shard) == peers.cluster.self)
+            shards.set(shard);
+    return refusal_for_shards(peers, not_kept(peers, shards, copies), copies);
+}
+
 }  // namespace
 
 bool needs_whole_copies(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec) {
@@ -99,11 +121,12 @@ Routed admit_forwarded_walk(PeerLayer& peers, const RouteInput& in, const ShardS
     const ShardSet moved = shards & ~ring.owned(peers.cluster.self) & ~ring.next_owned(peers.cluster.self);
     if (moved.any() && peers.paused.pause(in.client, PauseReason::ring, nullptr, kRingSpreadsMs))
         return Routed::wait;
-    const ShardSet behind = ring.owned(peers.cluster.self) & ~peers.cluster.settled_shards();
-    if ((shards & behind).none() || !needs_whole_copies(peers, in.client, in.spec())) return Routed::here;
+    if (!needs_whole_copies(peers, in.client, in.spec())) return Routed::here;
+    const std::string_view refusal = refusal_of_forwarded_walk(peers, in, shards);
+    if (refusal.empty()) return Routed::here;
     return peers.paused.pause(in.client, PauseReason::replica, nullptr, peers.clock.request_timeout_ms())
                ? Routed::wait
-               : in.refuse(kWalkIsEarly);
+               : in.refuse(refusal);
 }
 
 bool walks_own_share(PeerLayer& peers, const RouteInput& in) {

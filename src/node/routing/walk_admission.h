@@ -19,7 +19,7 @@ Routed admit_walks(PeerLayer& peers, const RouteInput& in);
 
 /// Returns Routed::here if this node may run a walk that another node has forwarded for `shards`. After a
 /// restart or a pause, the walk waits until those shards are in sync, for up to `cluster-request-timeout`.
-/// If a shard has moved away, the walk waits briefly and then fails.
+/// If a shard has moved away, or its keys with fewer copies have, the walk waits and then fails.
 Routed admit_forwarded_walk(PeerLayer& peers, const RouteInput& in, const ShardSet& shards);
 
 /// True if the walk covers only this node's share of the keys, and so runs here.
