@@ -139,6 +139,8 @@ struct RunningCommand {
     std::string changes;  // what the command changed, as the replicas are told (bus_message.h)
     /// The same with patches in place of large cells; empty: there are none.
     std::string patched_changes;
+    /// The command adds to its keys without knowing all that a majority has acknowledged.
+    bool adds_blindly = false;
     /// The command runs on the leader of a consensus group, and its changes become an entry.
     bool is_linearizable = false;
     /// The command's result depends on something having expired, in `expiry_shard`.

@@ -318,6 +318,54 @@ TEST_F(FiveBackers, OnlyOneSideGrantsALockWhileBothTakeBlindWrites) {
     expect_everywhere("HGET {t}renewed f", bulk("v"));
 }
 
+TEST_F(FiveBackers, AnAdditionOnASideWithoutTheKeyKeepsItsExpiry) {
+    const std::vector<std::string> additions = {"HSET {t}hash _ v",    "SADD {t}set _",  "ZADD {t}zset 1 _",
+                                                "RPUSH {t}list _",     "PFADD {t}hll _", "BF.ADD {t}bloom _",
+                                                "XADD {t}stream * _ v"};
+    const auto add = [&](unsigned machine, const std::string& element) {
+        for (std::string command : additions)
+            ASSERT_THAT(ask(machine, command.replace(command.find('_'), 1, element)),
+                        testing::Not(StartsWith("-")));
+    };
+    const std::vector<std::string> keys = {"hash", "set", "zset", "list", "hll", "bloom", "stream"};
+    add(a_, "old");
+    for (const std::string& key : keys) ASSERT_EQ(ask(a_, "EXPIREAT {t}" + key + " 4000000000"), ":1\r\n");
+    split(others_);
+    cluster_.run_for(5 * kS);
+    for (int i = 0; i < 200; ++i) add(others_[i % 2], std::to_string(i));  // enough for pages
+    ASSERT_EQ(ask(others_[0], "HSET {t}new f v"), ":1\r\n");
+    cluster_.net.heal();
+    settle();
+    for (const std::string element : {"last", "very-last"}) {
+        for (const std::string& key : keys) expect_everywhere("EXPIRETIME {t}" + key, ":4000000000\r\n");
+        add(b_, element);
+    }
+    for (const char* const count :
+         {"HLEN {t}hash", "SCARD {t}set", "ZCARD {t}zset", "LLEN {t}list", "XLEN {t}stream"})
+        expect_everywhere(count, ":203\r\n");
+    expect_everywhere("TTL {t}new", ":-1\r\n");
+}
+
+TEST_F(FiveBackers, AnAdditionOnASideWithoutTheKeyHidesNoOtherType) {
+    ASSERT_EQ(ask(connect(a_), {"SET {t}string v", "INCR {t}counter", "HSET {t}hash f v",
+                                "SET {t}gone v EX 1", "SET {t}replaced old EX 900"}),
+              "+OK\r\n:1\r\n:1\r\n+OK\r\n+OK\r\n");
+    split(others_);
+    cluster_.run_for(5 * kS);
+    for (const char* const addition :
+         {"SADD {t}string m", "PFADD {t}counter m", "RPUSH {t}hash m", "SADD {t}gone m"})
+        ASSERT_EQ(ask(others_[0], addition), ":1\r\n") << addition;
+    ASSERT_THAT(ask(connect(others_[0]), {"MULTI", "SET {t}replaced new", "SADD {t}gone n", "EXEC"}),
+                testing::EndsWith("+OK\r\n:1\r\n"));
+    cluster_.net.heal();
+    settle();
+    expect_everywhere("MGET {t}string {t}counter {t}replaced",
+                      "*3\r\n" + bulk("v") + bulk("1") + bulk("new"));
+    expect_everywhere("HGET {t}hash f", bulk("v"));
+    expect_everywhere("SCARD {t}gone", ":2\r\n");
+    expect_everywhere("TTL {t}replaced", ":-1\r\n");
+}
+
 TEST_F(FiveBackers, ANodeThatReturnsMakesNoOtherCatchUp) {
     std::vector<uint64_t> unsettles;
     for (unsigned machine = 0; machine < 5; ++machine) unsettles.push_back(core(machine).unsettle_count());

@@ -28,6 +28,7 @@
 #include "repl/paged/paged_join.h"
 #include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
+#include "types/hyperloglog.h"
 #include "types/large_string.h"
 
 namespace torc {
@@ -150,6 +151,15 @@ WriteStamp CellKeyspace::stamp(std::string_view old) {
     if (const Stamp floor = floor_of(old); __builtin_expect(floor != 0, 0))
         cluster.stamps.observe(floor, stamp_ms(floor) + 1);
     return {cluster.actor, cluster.stamps.next(run_.now_ms)};
+}
+
+WriteStamp CellKeyspace::stamp_of_addition(const CellView& old) {
+    WriteStamp next = stamp(old.bytes());
+    // Members without backing would show a provisional expiry as a TTL.
+    if (__builtin_expect(run_.adds_blindly, 0) && (!old.exists() || old.has_provisional_expiry()) &&
+        run_.cells->cluster().promises.is_on())
+        next.provisional_at_ms = run_.now_ms;
+    return next;
 }
 
 std::string_view CellKeyspace::bytes_of(const KeyRef& key) {
@@ -317,10 +327,13 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     if (before.siblings() > 1) ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
     const bool wants_edit = old.size() >= cluster.least_patched / kEditedFraction && old.size() <= kMostEdited;
     edit_.clear();
+    // A transaction of blind writes may have a SET among its additions.
+    const bool may_add = run_.adds_blindly && (type != ValueType::string || hll::is_hyperloglog(bytes));
+    const WriteStamp next = may_add ? stamp_of_addition(before) : stamp(old);
     if (is_sibling_type(type))
-        write_value(out_, run_.is_linearizable ? std::string_view() : old, stamp(old), bytes, expire_at_ms, type);
+        write_value(out_, run_.is_linearizable ? std::string_view() : old, next, bytes, expire_at_ms, type);
     else
-        write_record(out_, without_pages(old), stamp(old), type, bytes, expire_at_ms, incremented,
+        write_record(out_, without_pages(old), next, type, bytes, expire_at_ms, incremented,
                      wants_edit ? &edit_ : nullptr);
     store(at, out_, overwrites ? &before : nullptr, edit_);
     if (overwrites && run_.touch && cached_record_ != nullptr) run_.store.touch(cached_record_, run_.now_ms);
@@ -789,8 +802,8 @@ std::string_view CellKeyspace::whole_of(const KeyRef& key) {
 void CellKeyspace::prepare_put(std::string_view key, std::string_view record, int64_t expire_at_ms) {
     const KeyRef at = ref(key);
     OpenedCell& opened = open(at, page_owner(ValueType::list, record)->collection);
-    const std::string_view head = bytes_of(at);
-    opened.write(out_, patch_, CellView::of_valid(head), stamp(head), record, expire_at_ms);
+    const CellView head = CellView::of_valid(bytes_of(at));
+    opened.write(out_, patch_, head, stamp_of_addition(head), record, expire_at_ms);
     (void)whole_if_shrunk(opened.pages().all);  // loads the pages that store_head() will read
     opened.keep_for_next_write(out_, patch_);
 }
@@ -801,7 +814,7 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     head.keep_digest();
     OpenedCell& opened = open(key, page_owner(ValueType::list, record)->collection);
     if (increments) opened.mark_increment();
-    const CellView next = opened.write(out_, patch_, head, stamp(head.bytes()), record, expire_at_ms);
+    const CellView next = opened.write(out_, patch_, head, stamp_of_addition(head), record, expire_at_ms);
     store_head(key, opened.pages().all, head, next);
     run_.cells->note_delta(key, patch_);
 

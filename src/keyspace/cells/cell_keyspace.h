@@ -165,6 +165,8 @@ class CellKeyspace final : public StoreKeyspace {
     bool hidden(const CellView& view) const;
     /// For a write that follows `old`, above all that was ever stamped there.
     WriteStamp stamp(std::string_view old);
+    /// Like stamp(), but asks for a provisional expiry if a blind addition creates the key or has created it.
+    WriteStamp stamp_of_addition(const CellView& old);
     bool decides_alone(ShardId shard) const;
 
     void note_long_context(const KeyRef& key, std::string_view cell);

@@ -144,16 +144,16 @@ std::string_view CellView::value(std::string& scratch) const {
 std::vector<std::string> CellView::values() const {
     const Cell cell = decode_valid_cell(bytes_);
     std::vector<std::string> values;
+    if (exists_ && winning_value(cell) == nullptr) append_shown(values.emplace_back(), cell, nullptr);
     for (const Sibling* value : ranked_values(cell)) append_shown(values.emplace_back(), cell, value);
-    if (values.empty() && exists_) append_shown(values.emplace_back(), cell, nullptr);
     return values;
 }
 
 std::vector<ValueType> CellView::value_types() const {
     const Cell cell = decode_valid_cell(bytes_);
     std::vector<ValueType> types;
+    if (exists_ && winning_value(cell) == nullptr) types.push_back(ValueType::string);
     for (const Sibling* value : ranked_values(cell)) types.push_back(value->type);
-    if (types.empty() && exists_) types.push_back(ValueType::string);
     return types;
 }
 

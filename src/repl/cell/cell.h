@@ -6,7 +6,8 @@
 //   values      siblings {dot, bytes}: values of writes that none of the others saw. A plain write covers all
 //   nil         a sibling without bytes: a DEL of a key that has totals; it carries the totals it saw
 //   expiry      siblings {dot, at}: each write of a value brings one (infinite for none), EXPIRE and PERSIST
-//               bring one alone; the effective expiry is the largest
+//               bring one alone; the effective expiry is the largest. A provisional one
+//               (provisional_expiry.h) gives way to the others
 //   collections of each type the elements that racing writes left, each with the dot of its own write
 //               (collection.h). Commands see one type, or a string: what was written last
 //   totals      for each (actor, birth): running total of its increments (exact, 17 decimals) and the stamp
@@ -22,8 +23,8 @@
 // that is no number shows as it is, whatever increments raced with it. Racing HyperLogLogs show as their
 // union.
 //
-// A value is a string or has a module type (JSON, Bloom filter). Racing Bloom filters stay while they fit, and
-// show as their concatenation, which is a filter with the items of all (types/bloom/bloom_filter.h).
+// A value is a string or has a module type (JSON, Bloom filter). Racing Bloom filters stay while they fit,
+// and show as their concatenation, which is a filter with the items of all (types/bloom/bloom_filter.h).
 //
 // Bytes: docs/internals/cell-formats.md. Byte 0 is the form and flags. The usual cell, one value of
 // one writer whose dot is the whole context, is a fixed prefix of 25 bytes before the value (33 with an
@@ -44,6 +45,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "repl/versions/dot.h"
+#include "repl/versions/provisional_expiry.h"
 
 namespace torc {
 
@@ -51,6 +53,8 @@ namespace torc {
 struct WriteStamp {
     ActorId actor = 0;
     Stamp stamp = 0;
+    /// If not 0, a write without an expiry gets a provisional one, which records this cluster time.
+    int64_t provisional_at_ms = 0;
 };
 
 struct CollectedCell;
@@ -79,9 +83,10 @@ class CellView {
     std::optional<std::string_view> plain_value() const {
         return plain_ ? std::optional(winner_) : std::nullopt;
     }
-    int64_t expire_at_ms() const { return expire_at_ms_; }  // kNoExpiry: never
+    int64_t expire_at_ms() const { return shown_expiry(expire_at_ms_); }  // kNoExpiry: never
     /// What was set for the key. A hash may go before, with the last of its fields.
-    int64_t key_expire_at_ms() const { return key_expire_at_ms_; }
+    int64_t key_expire_at_ms() const { return shown_expiry(key_expire_at_ms_); }
+    bool has_provisional_expiry() const { return is_provisional(key_expire_at_ms_); }
     size_t siblings() const { return siblings_; }  // values, nil not counted
     /// The elements of a cell that is one collection and nothing else (collected_cell.h); 0 for other cells.
     size_t elements() const { return elements_; }

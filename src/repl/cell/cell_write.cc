@@ -19,8 +19,10 @@
 
 namespace torc {
 
-int64_t stored_expiry(int64_t at_ms) {
-    return at_ms == kNoExpiry ? kNoExpiry : std::clamp<int64_t>(at_ms, 0, INT64_MAX - 1);
+int64_t stored_expiry(int64_t at_ms, const WriteStamp& stamp) {
+    if (at_ms == kNoExpiry)
+        return stamp.provisional_at_ms == 0 ? kNoExpiry : provisional_expiry(stamp.provisional_at_ms);
+    return is_provisional(at_ms) ? kFirstProvisionalMs - 1 : std::clamp<int64_t>(at_ms, 0, INT64_MAX - 1);
 }
 
 Dot issue_dot(Cell& cell, WriteStamp stamp) {
@@ -69,6 +71,16 @@ std::string_view shown_of_type(const Cell& cell, ValueType type) {
     const CollectionHead* const shown = shown_collection(cell, {heads.data(), heads.size()});
     if (shown == nullptr || shown->type != type) return {};
     return cell.collections[static_cast<size_t>(shown - heads.data())];
+}
+
+/// Removes all expiries but the provisional ones that keep a value or collection behind another.
+void keep_expiries_that_rank(Cell& cell) {
+    const bool has_rivals = cell.siblings.size() + cell.collections.size() + cell.totals.size() > 1;
+    decltype(cell.expiries) kept;
+    for (const ExpirySibling& expiry : cell.expiries)
+        if (has_rivals && is_provisional(expiry.at_ms) && ranks_last(cell, expiry.dot))
+            kept.push_back(expiry);
+    cell.expiries = std::move(kept);
 }
 
 bool may_continue(const PlainCell& old, WriteStamp stamp) {
@@ -126,7 +138,7 @@ void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms) 
 
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
                  int64_t expire_at_ms, ValueType type) {
-    const int64_t at_ms = stored_expiry(expire_at_ms);
+    const int64_t at_ms = stored_expiry(expire_at_ms, stamp);
     const bool is_string = type == ValueType::string;
     PlainCell plain{.own = true,
                     .dot = {stamp.actor, stamp.stamp, stamp.stamp},
@@ -151,7 +163,7 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
 void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
                   std::string_view record, int64_t expire_at_ms, std::optional<std::string_view> incremented,
                   std::string* edit) {
-    const int64_t at_ms = stored_expiry(expire_at_ms);
+    const int64_t at_ms = stored_expiry(expire_at_ms, stamp);
     // The cell alone tells the key's expiry.
     std::string without_expiry;
     if (type == ValueType::hash && hash_end(record)) record = without_expiry = with_key_expiry(record, kNoExpiry);
@@ -190,7 +202,7 @@ void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool
 }
 
 void write_expiry(std::string& out, std::string_view old, WriteStamp stamp, int64_t expire_at_ms) {
-    const int64_t at_ms = stored_expiry(expire_at_ms);
+    const int64_t at_ms = stored_expiry(expire_at_ms, stamp);
     if (auto present = read_plain(old); present && may_continue(*present, stamp)) {
         present->expiry_stamp = stamp.stamp;
         present->expire_at_ms = at_ms;
@@ -198,8 +210,8 @@ void write_expiry(std::string& out, std::string_view old, WriteStamp stamp, int6
     }
     Cell cell = decode_valid_cell(old);
     const Dot dot = issue_dot(cell, stamp);
-    cell.expiries.clear();
-    cell.expiries.push_back({dot, at_ms});
+    keep_expiries_that_rank(cell);
+    insert_expiry(cell, {dot, at_ms});
     encode_cell(out, cell);
 }
 
@@ -240,7 +252,7 @@ void write_resolved(std::string& out, std::string_view old, WriteStamp stamp, st
     const Dot dot = issue_dot(cell, stamp);
     insert_sibling(cell, {dot, false, value, std::move(seen.totals), type});
     if (cell.floor != 0) drop_retired_totals(cell, cell.context);
-    insert_expiry(cell, {dot, stored_expiry(expire_at_ms)});
+    insert_expiry(cell, {dot, stored_expiry(expire_at_ms, stamp)});
     drop_lowest_values(cell, max_siblings);
     encode_cell(out, cell);
 }

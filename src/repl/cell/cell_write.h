@@ -10,8 +10,8 @@
 
 namespace torc {
 
-/// Clamps an expiry to the range that a cell can store. Times before 1970 have passed anyway.
-int64_t stored_expiry(int64_t at_ms);
+/// Clamps an expiry to the ranges that a cell can store. Times before 1970 have passed anyway.
+int64_t stored_expiry(int64_t at_ms, const WriteStamp& stamp);
 
 /// Extends the cell's context by a new dot.
 Dot issue_dot(Cell& cell, WriteStamp stamp);

@@ -5,7 +5,9 @@
 #include <optional>
 #include <tuple>
 
+#include "base/mutant.h"
 #include "repl/collection/collection.h"
+#include "repl/versions/provisional_expiry.h"
 #include "resp/extended_float.h"
 #include "resp/number.h"
 #include "types/hyperloglog.h"
@@ -54,6 +56,39 @@ Unseen sum_unseen(const Cell& cell, const Sibling* value) {
     return sum;
 }
 
+/// The latest expiry of each kind, or nothing if the cell has none of it.
+struct LatestExpiries {
+    std::optional<int64_t> definite, provisional;
+
+    explicit LatestExpiries(const Cell& cell) {
+        for (const ExpirySibling& expiry : cell.expiries) {
+            std::optional<int64_t>& latest = is_provisional(expiry.at_ms) ? provisional : definite;
+            if (!latest || expiry.at_ms == kNoExpiry || (*latest != kNoExpiry && *latest < expiry.at_ms))
+                latest = expiry.at_ms;
+        }
+    }
+    /// True if an addition came after the key had expired, and so has created it anew.
+    bool is_created_anew() const {
+        return definite && provisional && *definite != kNoExpiry &&
+               *definite <= time_of_addition(*provisional);
+    }
+};
+
+bool shows_before(const Cell& cell, const Dot& a, const Dot& b) {
+    const bool is_b_last = ranks_last(cell, b);
+    return ranks_last(cell, a) == is_b_last ? ranks_before(a, b) : is_b_last;
+}
+
+std::vector<const Sibling*> values_by_stamp(const Cell& cell) {
+    std::vector<const Sibling*> values;
+    for (const Sibling& sibling : cell.siblings) {
+        if (!sibling.nil) values.push_back(&sibling);
+    }
+    std::ranges::sort(values,
+                      [](const Sibling* a, const Sibling* b) { return ranks_before(a->dot, b->dot); });
+    return values;
+}
+
 }  // namespace
 
 bool ranks_before(const Dot& a, const Dot& b) {
@@ -64,21 +99,26 @@ const Dot& last_entry(const Cell& cell) {
     return *std::ranges::min_element(cell.context, ranks_before);
 }
 
+bool ranks_last(const Cell& cell, const Dot& dot) {
+    const auto marks_writer = [&dot](const ExpirySibling& expiry) {
+        return is_provisional(expiry.at_ms) && same_entry(expiry.dot, dot);
+    };
+    return std::ranges::any_of(cell.expiries, marks_writer) && !LatestExpiries(cell).is_created_anew();
+}
+
 const Sibling* winning_value(const Cell& cell) {
     const Sibling* winner = nullptr;
     for (const Sibling& sibling : cell.siblings) {
-        if (!sibling.nil && (winner == nullptr || ranks_before(sibling.dot, winner->dot))) winner = &sibling;
+        if (!sibling.nil && (winner == nullptr || shows_before(cell, sibling.dot, winner->dot)))
+            winner = &sibling;
     }
-    return winner;
+    return winner != nullptr && has_unseen(cell, winner) && ranks_last(cell, winner->dot) ? nullptr : winner;
 }
 
 std::vector<const Sibling*> ranked_values(const Cell& cell) {
-    std::vector<const Sibling*> values;
-    for (const Sibling& sibling : cell.siblings) {
-        if (!sibling.nil) values.push_back(&sibling);
-    }
-    std::ranges::sort(values,
-                      [](const Sibling* a, const Sibling* b) { return ranks_before(a->dot, b->dot); });
+    std::vector<const Sibling*> values = values_by_stamp(cell);
+    std::ranges::stable_partition(values,
+                                  [&](const Sibling* value) { return !ranks_last(cell, value->dot); });
     return values;
 }
 
@@ -88,16 +128,17 @@ bool has_unseen(const Cell& cell, const Sibling* value) {
 
 const CollectionHead* shown_collection(const Cell& cell, std::span<const CollectionHead> heads) {
     const CollectionHead* shown = nullptr;
-    Dot first;
+    const Dot* first = nullptr;
+    const auto takes_lead = [&](const Dot& dot) {
+        if (first == nullptr || shows_before(cell, dot, *first)) first = &dot;
+        return first == &dot;
+    };
     const Sibling* const value = winning_value(cell);
-    if (value != nullptr) first = value->dot;
+    if (value != nullptr) first = &value->dot;
     for (const Total& total : cell.totals)
-        if (is_unseen(cell, total, value) && ranks_before(total.dot, first)) first = total.dot;
-    for (const CollectionHead& head : heads) {
-        if (!ranks_before(head.latest(), first)) continue;
-        first = head.latest();
-        shown = &head;
-    }
+        if (is_unseen(cell, total, value)) takes_lead(total.dot);
+    for (const CollectionHead& head : heads)
+        if (takes_lead(head.latest())) shown = &head;
     return shown;
 }
 
@@ -125,9 +166,11 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value) {
 }
 
 bool are_racing_hyperloglogs(const Cell& cell) {
-    return cell.siblings.size() > 1 && std::ranges::all_of(cell.siblings, [](const Sibling& sibling) {
+    const auto is_hyperloglog = [](const Sibling& sibling) {
         return sibling.type == ValueType::string && hll::is_hyperloglog(sibling.bytes);
-    });
+    };
+    return cell.siblings.size() > 1 && std::ranges::all_of(cell.siblings, is_hyperloglog) &&
+           winning_value(cell) != nullptr;
 }
 
 std::string united_hyperloglogs(const Cell& cell) {
@@ -154,7 +197,8 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
     for (const Sibling& sibling : cell.siblings) bytes += sibling.bytes.size();
     if (cell.siblings.size() <= max && bytes <= kMaxBytes) return 0;
     std::vector<const Sibling*> values, filters;
-    for (const Sibling* value : ranked_values(cell))
+    // Replicas with different expiries must drop the same values, so ranks_last() can't count here.
+    for (const Sibling* value : values_by_stamp(cell))
         (value->type == ValueType::bloom ? filters : values).push_back(value);
     std::vector<Dot> dropped;
     const auto drop_last = [&](std::vector<const Sibling*>& ranked) {
@@ -173,12 +217,10 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
 }
 
 int64_t effective_expiry(const Cell& cell) {
-    int64_t latest = kNoExpiry;
-    for (const ExpirySibling& expiry : cell.expiries) {
-        if (expiry.at_ms == kNoExpiry) return kNoExpiry;
-        latest = std::max(latest, expiry.at_ms);
-    }
-    return latest;
+    const LatestExpiries latest(cell);
+    if (mutant("addition-persists") && latest.provisional) return *latest.provisional;
+    return latest.definite && !latest.is_created_anew() ? *latest.definite
+                                                        : latest.provisional.value_or(kNoExpiry);
 }
 
 }  // namespace torc

@@ -17,7 +17,12 @@ bool ranks_before(const Dot& a, const Dot& b);
 /// Of the context, the one that ranks before all others: the last that was written under.
 const Dot& last_entry(const Cell& cell);
 
-/// Null when there is none.
+/// True if the dot's writer has a provisional expiry, and no other writer's key had expired by then. Its
+/// value or collection then ranks behind all others, as a server that had seen them would have answered
+/// WRONGTYPE.
+bool ranks_last(const Cell& cell, const Dot& dot);
+
+/// Returns null if the cell has no value, or if its values rank behind a counter.
 const Sibling* winning_value(const Cell& cell);
 /// The values alone, the winner first.
 std::vector<const Sibling*> ranked_values(const Cell& cell);
@@ -28,7 +33,7 @@ bool has_unseen(const Cell& cell, const Sibling* value);
 /// or they are no number.
 void append_shown(std::string& to, const Cell& cell, const Sibling* value);
 
-/// Keeps the `max` (at least one) highest ranked values and tells how many went, their expiries with them:
+/// Keeps the `max` (at least one) latest values and tells how many went, their expiries with them:
 /// covered by the context they are gone for every copy. Deletes and Bloom filters stay, and don't count.
 /// If the siblings would outgrow a record, more values go, and then the lowest ranked filters.
 size_t drop_lowest_values(Cell& cell, size_t max);
@@ -37,7 +42,8 @@ size_t drop_lowest_values(Cell& cell, size_t max);
 /// the cell's collections.
 const CollectionHead* shown_collection(const Cell& cell, std::span<const CollectionHead> heads);
 
-/// The latest of the expiries; kNoExpiry when one of them is that, or there is none.
+/// The latest of the expiries; kNoExpiry when one of them is that, or there is none. The result is
+/// provisional only if there are no others, or they had all passed at the time of the addition.
 int64_t effective_expiry(const Cell& cell);
 
 /// Several values, and each is a HyperLogLog: shown is then what has the elements of all, the highest of each

@@ -248,7 +248,7 @@ std::optional<std::string> whole_cell(std::string_view head, const PageViews& pa
 
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
                                      const PagedWrite& write, CellView* made) {
-    CellDelta delta{{}, head.digest(), 0, stored_expiry(write.expire_at_ms), write.changes};
+    CellDelta delta{{}, head.digest(), 0, stored_expiry(write.expire_at_ms, write.stamp), write.changes};
     const auto old = read_valid_collected(head.bytes());
     if (const auto entry = old ? continued_entry(*old, write.stamp.actor, write.stamp.stamp) : std::nullopt) {
         delta.dot = NextWrite{*entry, write.stamp.stamp}.dot(*old);

@@ -1,5 +1,5 @@
 """Five nodes are split into two and three. Only the side with most of a key's replicas gives out its lock or its next
-id. Both sides take SET and the additions that merge. Needs root, for network namespaces.
+id. Both sides take SET and the additions that merge, which undo nothing. Needs root, for network namespaces.
 
     split_ring_test.py path/to/torc-server [unittest arguments]
 """
@@ -82,6 +82,25 @@ class SplitRing(DefaultCase):
         self.assertEqual((locks_twice, ids_twice), (0, 0), "locks and ids are given twice")
         self.expect_kept(locks, ids)
         self.expect_service()
+
+    def test_additions_undo_no_expiry_and_no_other_type(self):
+        """The small side has no replica of about a tenth of the keys."""
+        nodes = self.form_apart(5)
+        sessions, names = ([f"{kind}:{number}" for number in range(100)] for kind in ("session", "name"))
+        run_all(nodes[0], [("HSET", key, "old", 1) for key in sessions] + [("EXPIRE", key, 900) for key in sessions]
+                + [("SET", key, "alice") for key in names])
+        self.cut_and_wait(*nodes[:2])
+        ask_until_served(nodes[0], [("HSET", key, "new", 1) for key in sessions])
+        replies = ask_at_once([(nodes[0], ("SADD", key, "member")) for key in names])
+        self.assertIn(1, replies, "all keys have a replica on the small side")
+        self.network.heal()
+        self.wait_until_merged()
+        wait_for("the additions arrive",
+                 lambda: set(ask_until_served(nodes[-1], [("HLEN", key) for key in sessions])) == {2}, PATIENCE, pause=1)
+        persisted = ask_until_served(nodes[-1], [("TTL", key) for key in sessions]).count(-1)
+        hidden = ask_until_served(nodes[-1], [("MGET", key) for key in names]).count([None])
+        report(f"{persisted} of {len(sessions)} hashes have lost their expiry, and {hidden} strings their value")
+        self.assertEqual((persisted, hidden), (0, 0))
 
 
 if __name__ == "__main__":

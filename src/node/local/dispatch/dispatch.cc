@@ -143,6 +143,7 @@ template <bool kShort>
     int64_t longest = worker.node.config.live.proto_max_bulk_bytes.load(std::memory_order_relaxed);
     int64_t largest = longest;
     uint64_t least_sequence = 0;
+    worker.run.adds_blindly = !kShort && client.cluster.attempt.adds_blindly;
     if (!kShort && worker.coordinator != nullptr) {
         if (std::string why; !fits_one_cell(worker, selected_db(*client.state), spec, args, why))
             return client.reply.error(why);

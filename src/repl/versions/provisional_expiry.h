@@ -1,0 +1,38 @@
+// A node that adds to a key without a majority's word may find the key absent although other replicas have
+// it. Its write must then undo neither their expiry nor their value of another type. So it stores a
+// provisional expiry, which shows as "never" and records the cluster time of the addition.
+//
+// Provisional expiries are a range of times that lie 288 million years ahead. They therefore fit every form
+// of a cell, and an older release that meets one keeps the key.
+//
+// Pure functions; thread-safe. Times are in milliseconds since 1970.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/types.h"
+
+namespace torc {
+
+inline constexpr int64_t kFirstProvisionalMs = int64_t{0x7e4b} << 48;
+inline constexpr int64_t kProvisionalSpanMs = int64_t{1} << 44;
+
+constexpr bool is_provisional(int64_t stored_ms) {
+    return stored_ms / kProvisionalSpanMs == kFirstProvisionalMs / kProvisionalSpanMs;
+}
+
+constexpr int64_t provisional_expiry(int64_t added_at_ms) {
+    return kFirstProvisionalMs + std::min(added_at_ms, kProvisionalSpanMs - 1);
+}
+
+constexpr int64_t time_of_addition(int64_t provisional_ms) {
+    return provisional_ms - kFirstProvisionalMs;
+}
+
+/// The expiry that commands see.
+constexpr int64_t shown_expiry(int64_t stored_ms) {
+    return is_provisional(stored_ms) ? kNoExpiry : stored_ms;
+}
+
+}  // namespace torc
