@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 
 #include "tests/sim/leader_clients_fixture.h"
@@ -291,6 +292,23 @@ INSTANTIATE_TEST_SUITE_P(Backing, ThreeBackers, testing::Values("auto", "one"));
 class FiveBackers : public BackedCluster {
   protected:
     FiveBackers() : BackedCluster(5) {}
+
+    static constexpr std::array kAddedKeys = {"hash", "set", "zset", "list", "hll", "bloom", "stream"};
+
+    void add_to_each_type(unsigned machine, const std::string& element) {
+        for (std::string command :
+             {"HSET {t}hash _ v", "SADD {t}set _", "ZADD {t}zset 1 _", "RPUSH {t}list _", "PFADD {t}hll _",
+              "BF.ADD {t}bloom _", "XADD {t}stream * _ v"})
+            ASSERT_THAT(ask(machine, command.replace(command.find('_'), 1, element)),
+                        testing::Not(StartsWith("-")));
+    }
+    void expire_each_type(unsigned machine) {
+        for (const std::string key : kAddedKeys)
+            ASSERT_EQ(ask(machine, "EXPIREAT {t}" + key + " 4000000000"), ":1\r\n");
+    }
+    void expect_expiry_of_each_type() {
+        for (const std::string key : kAddedKeys) expect_everywhere("EXPIRETIME {t}" + key, ":4000000000\r\n");
+    }
 };
 
 TEST_F(FiveBackers, OnlyOneSideGrantsALockWhileBothTakeBlindWrites) {
@@ -319,31 +337,35 @@ TEST_F(FiveBackers, OnlyOneSideGrantsALockWhileBothTakeBlindWrites) {
 }
 
 TEST_F(FiveBackers, AnAdditionOnASideWithoutTheKeyKeepsItsExpiry) {
-    const std::vector<std::string> additions = {"HSET {t}hash _ v",    "SADD {t}set _",  "ZADD {t}zset 1 _",
-                                                "RPUSH {t}list _",     "PFADD {t}hll _", "BF.ADD {t}bloom _",
-                                                "XADD {t}stream * _ v"};
-    const auto add = [&](unsigned machine, const std::string& element) {
-        for (std::string command : additions)
-            ASSERT_THAT(ask(machine, command.replace(command.find('_'), 1, element)),
-                        testing::Not(StartsWith("-")));
-    };
-    const std::vector<std::string> keys = {"hash", "set", "zset", "list", "hll", "bloom", "stream"};
-    add(a_, "old");
-    for (const std::string& key : keys) ASSERT_EQ(ask(a_, "EXPIREAT {t}" + key + " 4000000000"), ":1\r\n");
+    add_to_each_type(a_, "old");
+    expire_each_type(a_);
     split(others_);
     cluster_.run_for(5 * kS);
-    for (int i = 0; i < 200; ++i) add(others_[i % 2], std::to_string(i));  // enough for pages
+    for (int i = 0; i < 200; ++i) add_to_each_type(others_[i % 2], std::to_string(i));  // enough for pages
     ASSERT_EQ(ask(others_[0], "HSET {t}new f v"), ":1\r\n");
     cluster_.net.heal();
     settle();
     for (const std::string element : {"last", "very-last"}) {
-        for (const std::string& key : keys) expect_everywhere("EXPIRETIME {t}" + key, ":4000000000\r\n");
-        add(b_, element);
+        expect_expiry_of_each_type();
+        add_to_each_type(b_, element);
     }
     for (const char* const count :
          {"HLEN {t}hash", "SCARD {t}set", "ZCARD {t}zset", "LLEN {t}list", "XLEN {t}stream"})
         expect_everywhere(count, ":203\r\n");
     expect_everywhere("TTL {t}new", ":-1\r\n");
+}
+
+TEST_F(FiveBackers, AnAdditionToAStaleCopyOfAKeyKeepsItsExpiry) {
+    add_to_each_type(a_, "old");
+    cluster_.run_for(kS);
+    split({a_, others_[0]});
+    cluster_.run_for(5 * kS);
+    expire_each_type(b_);
+    add_to_each_type(a_, "new");
+    cluster_.net.heal();
+    settle();
+    expect_expiry_of_each_type();
+    expect_everywhere("PFCOUNT {t}hll", ":2\r\n");
 }
 
 TEST_F(FiveBackers, AnAdditionOnASideWithoutTheKeyHidesNoOtherType) {

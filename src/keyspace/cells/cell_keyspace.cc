@@ -156,8 +156,9 @@ WriteStamp CellKeyspace::stamp(std::string_view old) {
 WriteStamp CellKeyspace::stamp_of_addition(const CellView& old) {
     WriteStamp next = stamp(old.bytes());
     // Members without backing would show a provisional expiry as a TTL.
-    if (__builtin_expect(run_.adds_blindly, 0) && (!old.exists() || old.has_provisional_expiry()) &&
-        run_.cells->cluster().promises.is_on())
+    if (__builtin_expect(!run_.adds_blindly, 1) || !run_.cells->cluster().promises.is_on()) return next;
+    // A collection keeps the dot of its expiry, but each write of a HyperLogLog or filter brings a new one.
+    if (!old.exists() || old.has_provisional_expiry() || is_sibling_type(old.type()))
         next.provisional_at_ms = run_.now_ms;
     return next;
 }

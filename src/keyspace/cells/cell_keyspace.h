@@ -165,7 +165,7 @@ class CellKeyspace final : public StoreKeyspace {
     bool hidden(const CellView& view) const;
     /// For a write that follows `old`, above all that was ever stamped there.
     WriteStamp stamp(std::string_view old);
-    /// Like stamp(), but asks for a provisional expiry if a blind addition creates the key or has created it.
+    /// Like stamp(), but asks for a provisional expiry where a blind addition would store "never".
     WriteStamp stamp_of_addition(const CellView& old);
     bool decides_alone(ShardId shard) const;
 

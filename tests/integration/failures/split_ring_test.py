@@ -95,8 +95,8 @@ class SplitRing(DefaultCase):
         self.assertIn(1, replies, "all keys have a replica on the small side")
         self.network.heal()
         self.wait_until_merged()
-        wait_for("the additions arrive",
-                 lambda: set(ask_until_served(nodes[-1], [("HLEN", key) for key in sessions])) == {2}, PATIENCE, pause=1)
+        counts = [("HLEN", key) for key in sessions]
+        wait_for("the additions arrive", lambda: set(ask_until_served(nodes[-1], counts)) == {2}, PATIENCE, pause=1)
         persisted = ask_until_served(nodes[-1], [("TTL", key) for key in sessions]).count(-1)
         hidden = ask_until_served(nodes[-1], [("MGET", key) for key in names]).count([None])
         report(f"{persisted} of {len(sessions)} hashes have lost their expiry, and {hidden} strings their value")
