@@ -166,6 +166,19 @@ TEST_P(ThreeBackers, ALoneNodeListsNoKeys) {
     expect_everywhere("DBSIZE", ":2\r\n");
 }
 
+TEST_P(ThreeBackers, ACutOffNodeScansNoShardOfAReplicaThatItSuspects) {
+    ASSERT_EQ(ask(a_, "SET {t}old v"), kOk);
+    split({c_});
+    ASSERT_EQ(ask(a_, "SET {t}new v"), kOk);
+    std::vector<Reply> pages;
+    for (int step = 0; step < 30; ++step) {
+        cluster_.run_for(100 * kMs);
+        pages.push_back(send(c_, kLane, fmt::format("SCAN {} COUNT 100", kShard * kSlotsPerShard)));
+    }
+    cluster_.run_for(10 * kS);
+    for (const Reply& page : pages) EXPECT_THAT(*page, StartsWith("-"));
+}
+
 TEST_P(ThreeBackers, AShortPauseCostsNoErrorAndNoCatchingUp) {
     const uint64_t unsettles = core(a_).unsettle_count();
     const auto replies = count_during({b_, c_}, 2 * kS, [this](int64_t us) {

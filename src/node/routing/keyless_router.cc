@@ -59,7 +59,7 @@ std::optional<ScanCursor> cursor_of_scan(const RouteInput& in) {
                : ScanCursor::decode(std::strtoull(std::string(in.args[1]).c_str(), nullptr, 10));
 }
 
-/// The shards of a forwarded walk for which its sender has chosen this node.
+/// The shards of a walk for which its sender, or this node's own router, has chosen this node.
 ShardSet assigned_shards(const RouteInput& in) {
     if (const auto& shards = in.client.cluster.request.walked_shards) return *shards;
     const auto cursor = in.spec().spread == Spread::by_cursor ? cursor_of_scan(in) : std::nullopt;
@@ -86,7 +86,8 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
     if (spread == Spread::this_node) return Routed::here;
     const Routed routed = route_walk(in);
     if (routed != Routed::here || !needs_whole_copies(peers_, in.client, in.spec())) return routed;
-    return keys_.catch_up_for_walk(in, in.is_from_client() ? ShardSet() : assigned_shards(in));
+    const bool is_own_share = in.is_from_client() && walks_own_share(peers_, in);
+    return keys_.catch_up_for_walk(in, is_own_share ? ShardSet() : assigned_shards(in));
 }
 
 Routed KeylessRouter::route_walk(const RouteInput& in) {
