@@ -56,10 +56,13 @@ void judge_scenario(const ScenarioRun& run, const Exemptions& exemptions, Guaran
     const auto report = [&](std::string_view what) {
         findings.wrong.push_back(fmt::format("{}: {}:{}", run.key, what, describe_requests(run)));
     };
+    // A later rival rightly sees a write in doubt that has replaced the acknowledged one.
+    const bool may_be_replaced = may_be_overwritten(run, exemptions);
+    if (may_be_replaced && !run.scenario->is_exclusive) return;
     for (const SimRequest& rival : run.rivals)
         if (has_missed_write(run, rival) && !is_exempt(run, rival, exemptions))
             return report("a condition missed an acknowledged write");
-    if (may_be_overwritten(run, exemptions)) return;
+    if (may_be_replaced) return;
     for (const SimRequest& read : run.reads) {
         if (!read.is_acknowledged() || is_exempt(run, read, exemptions)) continue;
         ++findings.checked;

@@ -61,6 +61,18 @@ TEST_F(KeyScenarios, ARivalMaySucceedOnlyBeforeAWriteThatItDoesNotExclude) {
     EXPECT_THAT(verdict(), testing::HasSubstr("a condition missed"));
 }
 
+TEST_F(KeyScenarios, AConditionMaySeeAnEarlierWriteInDoubtButNoLockIsGivenTwice) {
+    begin("session");
+    run_.rivals = {failed_request(900, 2900, verify::Effect::unknown), acknowledged_request(3000, 3001, "1")};
+    EXPECT_EQ(verdict(), "");
+    run_.rivals[0] = failed_request(1100, 2900, verify::Effect::unknown);
+    EXPECT_THAT(verdict(), testing::HasSubstr("a condition missed"));
+    begin("lock");
+    run_.rivals = {failed_request(900, 2900, verify::Effect::unknown),
+                   acknowledged_request(3000, 3001, "OK")};
+    EXPECT_THAT(verdict(), testing::HasSubstr("a condition missed"));
+}
+
 /// A row with a wrong command or answer would check nothing.
 class KeyScenarioRows : public SimClusterFixture {
   protected:
