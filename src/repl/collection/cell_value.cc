@@ -4,6 +4,7 @@
 #include <cmath>
 #include <optional>
 #include <tuple>
+#include <utility>
 
 #include "base/mutant.h"
 #include "repl/collection/collection.h"
@@ -56,21 +57,25 @@ Unseen sum_unseen(const Cell& cell, const Sibling* value) {
     return sum;
 }
 
-/// The latest expiry of each kind, or nothing if the cell has none of it.
+/// The latest expiry of each kind in a cell.
 struct LatestExpiries {
-    std::optional<int64_t> definite, provisional;
+    bool has_definite = false;
+    int64_t definite = kNoExpiry;
+    int64_t provisional = kNoExpiry;  // kNoExpiry: there is none
 
     explicit LatestExpiries(const Cell& cell) {
         for (const ExpirySibling& expiry : cell.expiries) {
-            std::optional<int64_t>& latest = is_provisional(expiry.at_ms) ? provisional : definite;
-            if (!latest || expiry.at_ms == kNoExpiry || (*latest != kNoExpiry && *latest < expiry.at_ms))
-                latest = expiry.at_ms;
+            if (is_provisional(expiry.at_ms))
+                provisional = std::max(provisional, expiry.at_ms);
+            else if (!std::exchange(has_definite, true) || expiry.at_ms == kNoExpiry)
+                definite = expiry.at_ms;
+            else if (definite != kNoExpiry)
+                definite = std::max(definite, expiry.at_ms);
         }
     }
     /// True if an addition came after the key had expired, and so has created it anew.
     bool is_created_anew() const {
-        return definite && provisional && *definite != kNoExpiry &&
-               *definite <= time_of_addition(*provisional);
+        return definite != kNoExpiry && provisional != kNoExpiry && definite <= time_of_addition(provisional);
     }
 };
 
@@ -218,9 +223,8 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
 
 int64_t effective_expiry(const Cell& cell) {
     const LatestExpiries latest(cell);
-    if (mutant("addition-persists") && latest.provisional) return *latest.provisional;
-    return latest.definite && !latest.is_created_anew() ? *latest.definite
-                                                        : latest.provisional.value_or(kNoExpiry);
+    if (mutant("addition-persists") && latest.provisional != kNoExpiry) return latest.provisional;
+    return latest.has_definite && !latest.is_created_anew() ? latest.definite : latest.provisional;
 }
 
 }  // namespace torc
