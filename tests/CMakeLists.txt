@@ -193,6 +193,8 @@ if(TARGET vopr)
   torc_test(NAME vopr.leases LABELS sim TIMEOUT 900 COMMAND vopr --leases ${seeds} --for 10)
   # A node is drained while a partition holds up its quorum reads.
   torc_test(NAME vopr.read_across_drain LABELS sim COMMAND vopr --leases --seed 1642593447)
+  # A paused node gets a DBSIZE for shards that a join has taken from it, and that a drain is about to give back.
+  torc_test(NAME vopr.walk_across_two_moves LABELS sim COMMAND vopr --nodes 3 --seed 3141579449)
   torc_seed_ranges(vopr.three_nodes 500 vopr --nodes 3)
   torc_seed_ranges(vopr.five_nodes 500 vopr --nodes 5)
   torc_seed_ranges(vopr.leases_long 300 vopr --leases)

@@ -23,11 +23,9 @@ std::optional<uint64_t> own_scan_tag(const ClusterCore& cluster, const RingState
 /// The node that has assigned the shard asks its new replicas after this error.
 constexpr std::string_view kWalkedShardMoved = "NOREPLICAS some keys have just moved to other nodes";
 
-/// A former replica drops its keys at any moment.
+/// A former replica drops its keys at any moment. It lacks them even if the next move gives the shard back.
 bool has_moved_away(const RunningCommand& run, ShardId shard) {
-    const RingTable& ring = *run.topology->ring;
-    const NodeId self = run.cells->cluster().self;
-    return !run.is_linearizable && !ring.owned(self).test(shard) && !ring.next_owned(self).test(shard);
+    return !run.is_linearizable && !run.topology->ring->owned(run.cells->cluster().self).test(shard);
 }
 
 }  // namespace

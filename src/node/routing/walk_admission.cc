@@ -118,7 +118,7 @@ Routed admit_walks(PeerLayer& peers, const RouteInput& in) {
 Routed admit_forwarded_walk(PeerLayer& peers, const RouteInput& in, const ShardSet& shards) {
     const RingTable& ring = peers.plans.ring();
     // The sender needs the new ring before it hears that a shard has moved.
-    const ShardSet moved = shards & ~ring.owned(peers.cluster.self) & ~ring.next_owned(peers.cluster.self);
+    const ShardSet moved = shards & ~ring.owned(peers.cluster.self);
     if (moved.any() && peers.paused.pause(in.client, PauseReason::ring, nullptr, kRingSpreadsMs))
         return Routed::wait;
     if (!needs_whole_copies(peers, in.client, in.spec())) return Routed::here;
