@@ -195,6 +195,8 @@ if(TARGET vopr)
   torc_test(NAME vopr.read_across_drain LABELS sim COMMAND vopr --leases --seed 1642593447)
   # A paused node gets a DBSIZE for shards that a join has taken from it, and that a drain is about to give back.
   torc_test(NAME vopr.walk_across_two_moves LABELS sim COMMAND vopr --nodes 3 --seed 3141579449)
+  # A bit flips in the name of a deleted key, and a client reads that key.
+  torc_test(NAME vopr.read_of_lost_tombstone LABELS sim COMMAND vopr --nodes 3 --seed 3141579521)
   torc_seed_ranges(vopr.three_nodes 500 vopr --nodes 3)
   torc_seed_ranges(vopr.five_nodes 500 vopr --nodes 5)
   torc_seed_ranges(vopr.leases_long 300 vopr --leases)

@@ -54,6 +54,15 @@ bool refuse_damaged_linearizable(WorkerCore& worker, ClientCore& client, const K
     return true;
 }
 
+/// For a record that is too corrupt to show its key. If the other replicas lack the key, nothing replaces the
+/// record. A read that has asked them then reports it, and passes it by once it is written off.
+bool may_pass_lost_record(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
+                          const ColdFetch::Key& key) {
+    if ((spec.flags & kWrite) != 0) return (spec.flags & kNeedsOwnCopy) == 0;
+    return client.cluster.command.was_damaged && client.cluster.attempt.joined && !holds_pages(key.db) &&
+           !worker.node.cluster->lost_records.report(key.address.units);
+}
+
 /// True if the command replaces or removes its first key without reading it.
 bool replaces_first_key(WorkerCore& worker, const Prepared& command) {
     const CommandSpec& spec = *command.spec;
@@ -156,7 +165,7 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
             if (now.state == Lookup::State::cold && now.address == key.address) {
                 if (may_ask_others(worker, client, spec, at.shard())) return Fetched::damaged;
                 if (!holds_pages(key.db) && refuse_damaged_linearizable(worker, client, at)) return Fetched::refused;
-                if ((spec.flags & kWrite) == 0 || (spec.flags & kNeedsOwnCopy) != 0) {
+                if (!may_pass_lost_record(worker, client, spec, key)) {
                     client.reply.error(
                         "CORRUPT a stored record that may be this key's is damaged; see `torc check`");
                     return Fetched::refused;
