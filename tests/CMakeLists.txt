@@ -197,6 +197,8 @@ if(TARGET vopr)
   torc_test(NAME vopr.walk_across_two_moves LABELS sim COMMAND vopr --nodes 3 --seed 3141579449)
   # A bit flips in the name of a deleted key, and a client reads that key.
   torc_test(NAME vopr.read_of_lost_tombstone LABELS sim COMMAND vopr --nodes 3 --seed 3141579521)
+  # A paused node resumes with a part of a flush that another node has run in its place.
+  torc_test(NAME vopr.flush_sent_twice LABELS sim COMMAND vopr --nodes 3 --seed 1299202706)
   torc_seed_ranges(vopr.three_nodes 500 vopr --nodes 3)
   torc_seed_ranges(vopr.five_nodes 500 vopr --nodes 5)
   torc_seed_ranges(vopr.leases_long 300 vopr --leases)

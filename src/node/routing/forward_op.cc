@@ -63,11 +63,7 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
     if (from != target_) return false;
     switch (reply.status) {
         case BusStatus::done:
-            if (request_.maybe_applied && reply.bytes.starts_with('-'))
-                fail("");
-            else
-                finish(reply.bytes);
-            return true;
+            return on_result(reply.bytes);
         case BusStatus::trace:
             peers_.runner.send_trace(request_.trace, reply.bytes);
             return false;
@@ -95,6 +91,19 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
     if (request_.maybe_applied) return on_deadline();
     fail("NOREPLICAS the node that coordinates this key refused; the command was not applied");
     return true;
+}
+
+/// An unanswered attempt at a flush may run until the deadline, and would delete what the client has written
+/// after the reply. So the reply to a later attempt waits that long.
+bool ForwardOp::on_result(std::string_view reply) {
+    if (!request_.maybe_applied) {
+        finish(reply);
+    } else if (reply.starts_with('-')) {
+        fail("");
+    } else {
+        held_reply_ = reply;
+    }
+    return held_reply_.empty();
 }
 
 void ForwardOp::on_receipt(NodeId from, uint64_t stamp, std::string_view merge) {
@@ -231,6 +240,7 @@ bool ForwardOp::retry() {
 }
 
 bool ForwardOp::on_peer_lost(NodeId peer) {
+    if (!held_reply_.empty()) return false;
     if (peer != target_) return on_ack(peer, {number, BusStatus::refused});
     if (is_blocked_) return wait_anew();
     if (!request_.write || request_.resendable || retry_at_ms_ != 0) {
@@ -243,6 +253,7 @@ bool ForwardOp::on_peer_lost(NodeId peer) {
 }
 
 bool ForwardOp::on_tick(int64_t now_ms) {
+    if (!held_reply_.empty()) return false;
     // Nobody waits any more, and it may be for ever (WAIT).
     if (!request_.write && request_.has_lost_client()) return true;
     if (request_.has_firm_deadline && now_ms >= request_.deadline_ms) return on_deadline();
@@ -318,7 +329,10 @@ bool ForwardOp::leave_target(int64_t now_ms) {
 }
 
 bool ForwardOp::on_deadline() {
-    if (request_.write && (retry_at_ms_ == 0 || request_.maybe_applied) && !mutant("doubt-forgotten")) {
+    if (!held_reply_.empty()) {
+        finish(held_reply_);
+    } else if (request_.write && (retry_at_ms_ == 0 || request_.maybe_applied) &&
+               !mutant("doubt-forgotten")) {
         ClusterCounters::add(peers_.cluster.counters.in_doubt);
         fail("INDOUBT write may have been applied (no answer from the node that coordinates its key)");
     } else {
