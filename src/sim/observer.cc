@@ -437,7 +437,7 @@ void Observer::check_decision(const Watched& key, const Value& value, const Hist
 void Observer::look_for_pause(unsigned machine) {
     const SimClock& clock = cluster_.machine(machine).clock;
     const int64_t now_us = clock.monotonic_ns() / 1000, offset_us = clock.wall_us() - now_us;
-    if (offset_us - std::exchange(at(machine).wall_offset_us, offset_us) >= 2000)
+    if (std::abs(offset_us - std::exchange(at(machine).wall_offset_us, offset_us)) >= 2000)
         at(machine).paused_at_ms = now_us / 1000;
 }
 

@@ -1,5 +1,6 @@
 // The monotonic time by which a lease is judged. A hypervisor may stop that clock with the machine, and set
 // the wall clock when it resumes. A lease may have ended meanwhile, so each reading reports such a step.
+// The step is backward if the wall clock was ahead by more than the pause.
 //
 // Thread rule: one object for each thread.
 #pragma once
@@ -26,7 +27,8 @@ class LeaseClock {
         if (__builtin_expect(std::abs(wall_us - now_us - wall_offset_us_) < kMinStepUs, 1))
             return {.now_ms = now_us / 1000};
         const int64_t before_us = std::exchange(wall_offset_us_, clock_.machine_offset_us());
-        return {.now_ms = now_us / 1000, .was_paused = wall_offset_us_ - before_us >= kMinStepUs / 2};
+        return {.now_ms = now_us / 1000,
+                .was_paused = std::abs(wall_offset_us_ - before_us) >= kMinStepUs / 2};
     }
 
   private:
