@@ -73,8 +73,8 @@ struct LatestExpiries {
                 definite = std::max(definite, expiry.at_ms);
         }
     }
-    /// True if an addition came after the key had expired, and so has created it anew.
-    bool is_created_anew() const {
+    /// True if the key had expired before the latest addition, which then counts as a new key.
+    bool added_after_expiry() const {
         return definite != kNoExpiry && provisional != kNoExpiry && definite <= time_of_addition(provisional);
     }
 };
@@ -108,7 +108,7 @@ bool ranks_last(const Cell& cell, const Dot& dot) {
     const auto marks_writer = [&dot](const ExpirySibling& expiry) {
         return is_provisional(expiry.at_ms) && same_entry(expiry.dot, dot);
     };
-    return std::ranges::any_of(cell.expiries, marks_writer) && !LatestExpiries(cell).is_created_anew();
+    return std::ranges::any_of(cell.expiries, marks_writer) && !LatestExpiries(cell).added_after_expiry();
 }
 
 const Sibling* winning_value(const Cell& cell) {
@@ -117,7 +117,7 @@ const Sibling* winning_value(const Cell& cell) {
         if (!sibling.nil && (winner == nullptr || shows_before(cell, sibling.dot, winner->dot)))
             winner = &sibling;
     }
-    return winner != nullptr && has_unseen(cell, winner) && ranks_last(cell, winner->dot) ? nullptr : winner;
+    return winner != nullptr && ranks_last(cell, winner->dot) && has_unseen(cell, winner) ? nullptr : winner;
 }
 
 std::vector<const Sibling*> ranked_values(const Cell& cell) {
@@ -224,7 +224,7 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
 int64_t effective_expiry(const Cell& cell) {
     const LatestExpiries latest(cell);
     if (mutant("addition-persists") && latest.provisional != kNoExpiry) return latest.provisional;
-    return latest.has_definite && !latest.is_created_anew() ? latest.definite : latest.provisional;
+    return latest.has_definite && !latest.added_after_expiry() ? latest.definite : latest.provisional;
 }
 
 }  // namespace torc
