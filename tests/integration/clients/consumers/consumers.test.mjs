@@ -52,7 +52,7 @@ async function nodeRedis() {
 
 async function until(condition, what, seconds = 30) {
   for (const end = Date.now() + seconds * 1000; Date.now() < end; await pause(20)) {
-    if (await condition()) return;
+    if (await insist(condition)) return;
   }
   assert.fail(`timed out: ${what}`);
 }
@@ -118,7 +118,7 @@ test("BullMQ: work, retry, delay, priority, schedule and flows", async () => {
     return (await queue.getFailedCount()) === 0;
   };
   if (process.env.TORC_NODE_DIES) await until(tryAgain, "jobs that a dying node left in doubt");
-  assert.equal(await queue.getFailedCount(), 0);
+  assert.equal(await insist(() => queue.getFailedCount()), 0);
   await insist(() => queue.removeJobScheduler("clock"));
   await worker.close();
   await insist(() => queue.obliterate({ force: true }));
