@@ -12,6 +12,7 @@
 #include "commands/command.h"
 #include "commands/keyspace.h"
 #include "resp/reply.h"
+#include "types/common/blind_addition.h"
 
 namespace torc {
 
@@ -32,6 +33,8 @@ struct Call {
     /// What had to go by this time has expired. 0 for what a followed server sends: that says itself what's gone.
     int64_t expiry_now_ms = now_ms;
     int64_t max_entry_bytes = 512LL << 20;  // max-entry-size: commands/entry_limit.h
+    /// Set if this command is a blind addition. It must then store its key even if nothing has changed.
+    BlindAddition* blind = nullptr;
 
     /// Replies with the error, for a function that then returns an empty optional.
     std::nullopt_t refuse(std::string_view error) const {

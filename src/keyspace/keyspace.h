@@ -25,6 +25,7 @@
 #include "keyspace/page_overlay.h"
 #include "keyspace/sibling_rules.h"
 #include "keyspace/watch.h"
+#include "types/common/blind_addition.h"
 
 namespace torc {
 
@@ -139,8 +140,8 @@ struct RunningCommand {
     std::string changes;  // what the command changed, as the replicas are told (bus_message.h)
     /// The same with patches in place of large cells; empty: there are none.
     std::string patched_changes;
-    /// The command adds to its keys without knowing all that a majority has acknowledged.
-    bool adds_blindly = false;
+    /// Set from CellKeyspace::begin() to the next, if the command is such an addition.
+    std::optional<BlindAddition> blind;
     /// The command runs on the leader of a consensus group, and its changes become an entry.
     bool is_linearizable = false;
     /// The command's result depends on something having expired, in `expiry_shard`.

@@ -315,9 +315,19 @@ class FiveBackers : public BackedCluster {
             ASSERT_THAT(ask(machine, command.replace(command.find('_'), 1, element)),
                         testing::Not(StartsWith("-")));
     }
-    void expire_each_type(unsigned machine) {
+    void expire_each_type(unsigned machine, const std::string& command = "EXPIREAT {t}_ 4000000000") {
         for (const std::string key : kAddedKeys)
-            ASSERT_EQ(ask(machine, "EXPIREAT {t}" + key + " 4000000000"), ":1\r\n");
+            ASSERT_EQ(ask(machine, std::string(command).replace(command.find('_'), 1, key)), ":1\r\n");
+    }
+    /// The first replica and one other node are cut off, and the majority has replaced them.
+    void split_off_first_replica() {
+        cluster_.run_for(kS);
+        split({a_, others_[0]});
+        cluster_.run_for(5 * kS);
+    }
+    void heal() {
+        cluster_.net.heal();
+        settle();
     }
     void expect_expiry_of_each_type() {
         for (const std::string key : kAddedKeys) expect_everywhere("EXPIRETIME {t}" + key, ":4000000000\r\n");
@@ -370,16 +380,91 @@ TEST_F(FiveBackers, AnAdditionOnASideWithoutTheKeyKeepsItsExpiry) {
 
 TEST_F(FiveBackers, AnAdditionToAStaleCopyOfAKeyKeepsItsExpiry) {
     add_to_each_type(a_, "old");
-    cluster_.run_for(kS);
-    split({a_, others_[0]});
-    cluster_.run_for(5 * kS);
+    expire_each_type(a_, "EXPIREAT {t}_ 5000000000");
+    split_off_first_replica();
     expire_each_type(b_);
     add_to_each_type(a_, "new");
-    cluster_.net.heal();
-    settle();
+    heal();
     expect_expiry_of_each_type();
     expect_everywhere("PFCOUNT {t}hll", ":2\r\n");
 }
+
+TEST_F(FiveBackers, AnAdditionAtLevelOneKeepsTheExpiryAndTheString) {
+    ASSERT_EQ(ask(connect(a_), {"SET {t}string v", "HSET {t}hash f v", "EXPIREAT {t}hash 4000000000"}),
+              "+OK\r\n:1\r\n:1\r\n");
+    split(others_);
+    cluster_.run_for(10 * kS);
+    ASSERT_EQ(ask(others_[0], "TORC.WITH W one SADD {t}string m"), ":1\r\n");
+    ASSERT_EQ(ask(others_[0], "TORC.WITH W one HSET {t}hash g w"), ":1\r\n");
+    heal();
+    expect_everywhere("GET {t}string", bulk("v"));
+    expect_everywhere("HLEN {t}hash", ":2\r\n");
+    expect_everywhere("EXPIRETIME {t}hash", ":4000000000\r\n");
+}
+
+/// The parameter is the number of elements before the split. Hundreds of them are kept in pages.
+class StaleCopy : public FiveBackers, public testing::WithParamInterface<int> {
+  protected:
+    StaleCopy() {
+        for (int i = 0; i < GetParam(); ++i) add_to_each_type(a_, fmt::format("old-element-number-{}", i));
+    }
+    const std::string old_ = "old-element-number-0";
+};
+
+TEST_P(StaleCopy, AnAdditionOutlivesAnEarlierExpiryThatItMissed) {
+    split_off_first_replica();
+    expire_each_type(b_, "EXPIRE {t}_ 1");
+    cluster_.run_for(3 * kS);
+    add_to_each_type(a_, "new");
+    heal();
+    for (const std::string key : kAddedKeys) expect_everywhere("TTL {t}" + key, ":-1\r\n");
+    for (const char* const count : {"HLEN {t}hash", "SCARD {t}set", "ZCARD {t}zset", "LLEN {t}list",
+                                    "XLEN {t}stream", "BF.EXISTS {t}bloom new"})
+        expect_everywhere(count, ":1\r\n");
+}
+
+TEST_P(StaleCopy, AnAdditionEndsWithALaterExpiryThatItMissed) {
+    split_off_first_replica();
+    expire_each_type(b_, "EXPIRE {t}_ 20");
+    add_to_each_type(a_, "new");
+    cluster_.run_for(22 * kS);
+    heal();
+    for (const std::string key : kAddedKeys) expect_everywhere("EXISTS {t}" + key, ":0\r\n");
+}
+
+TEST_P(StaleCopy, AnAdditionThatChangesNothingThereOutlivesAnEarlierRemoval) {
+    split_off_first_replica();
+    ASSERT_EQ(ask(connect(b_), {"HSET {t}hash " + old_ + " other", "SREM {t}set " + old_,
+                                "ZINCRBY {t}zset 4 " + old_, "DEL {t}hll {t}bloom"}),
+              ":0\r\n:1\r\n" + bulk("5") + ":2\r\n");
+    ASSERT_EQ(ask(b_, "ZREM {t}zset " + old_), ":1\r\n");
+    add_to_each_type(a_, old_);
+    heal();
+    expect_everywhere("HGET {t}hash " + old_, bulk("v"));
+    expect_everywhere("SISMEMBER {t}set " + old_, ":1\r\n");
+    expect_everywhere("ZSCORE {t}zset " + old_, bulk("1"));
+    expect_everywhere("EXISTS {t}hll", ":1\r\n");
+    expect_everywhere("BF.EXISTS {t}bloom " + old_, ":1\r\n");
+    expect_everywhere("SCARD {t}set", fmt::format(":{}\r\n", GetParam()));
+}
+
+// The small side has one replica at first, and then none. Its pushes repeat the element at the other end.
+TEST_P(StaleCopy, APushLandsBeyondAllEarlierElements) {
+    for (const std::vector<unsigned>& side : {std::vector{a_, others_[0]}, others_, others_}) {
+        cluster_.run_for(kS);
+        split(side);
+        cluster_.run_for(5 * kS);
+        ASSERT_THAT(ask(connect(b_), {"LPUSH {t}list a b c d", "RPUSH {t}list a b c d"}), StartsWith(":"));
+        ASSERT_THAT(ask(side[0], "LPUSH {t}list " + old_), StartsWith(":"));
+        ASSERT_THAT(ask(side[0], "RPUSH {t}list y z"), StartsWith(":"));
+        ASSERT_THAT(ask(side[0], "LPUSH {t}list x"), StartsWith(":"));
+        heal();
+        expect_everywhere("LRANGE {t}list 0 2", "*3\r\n" + bulk("x") + bulk(old_) + bulk("d"));
+        expect_everywhere("LRANGE {t}list -3 -1", "*3\r\n" + bulk("d") + bulk("y") + bulk("z"));
+    }
+}
+
+INSTANTIATE_TEST_SUITE_P(Backing, StaleCopy, testing::Values(1, 300));
 
 TEST_F(FiveBackers, AnAdditionOnASideWithoutTheKeyHidesNoOtherType) {
     ASSERT_EQ(ask(connect(a_), {"SET {t}string v", "INCR {t}counter", "HSET {t}hash f v",

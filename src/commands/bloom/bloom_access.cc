@@ -72,7 +72,7 @@ bool grow_bloom(Call& call, BloomFilter& filter) {
 }
 
 void store_bloom(Call& call, FoundBloom& found) {
-    if (!found.is_changed) return;
+    if (!found.is_changed && call.blind == nullptr) return;
     page_bloom_if_large(call, found.filter, found.filter.shape().value_bytes());
     call.keys.put(call.args[1], ValueType::bloom, found.filter.finish(), found.expire_at_ms);
 }

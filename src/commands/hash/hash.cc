@@ -27,8 +27,10 @@ bool put_pairs(Call& call, int64_t& added) {
     }
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return false;
-    for (size_t i = 2; i < call.args.size(); i += 2)
+    for (size_t i = 2; i < call.args.size(); i += 2) {
         added += set_field(call, found->fields, call.args[i], call.args[i + 1]);
+        if (call.blind != nullptr) call.blind->elements.push_back(call.args[i]);
+    }
     return store_hash(call, call.args[1], *found);
 }
 

@@ -78,8 +78,10 @@ void pfadd(Call& call) {
         hll::raise(changed, mark, max_bytes);
     }
     if (!entry_fits(call, changed.size(), value->bytes.size())) return;
+    const bool has_changed = !changed.empty();
+    if (!has_changed && call.blind != nullptr) changed = value->bytes;
     if (!changed.empty()) store_registers(call, key, *value, changed);
-    call.reply.integer(!changed.empty());
+    call.reply.integer(has_changed);
 }
 
 void pfcount(Call& call) {

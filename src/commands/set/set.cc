@@ -17,6 +17,13 @@ namespace torc {
 namespace {
 namespace set_cc {
 
+/// A set in pages records only the members that change.
+void write_again(BlindAddition& addition, SetValue& set, Args members, const SetLimits& limits) {
+    addition.elements.assign(members.begin(), members.end());
+    for (const std::string_view member : members)
+        if (set.is_paged() && set.erase(member)) set.add(member, limits);
+}
+
 void sadd(Call& call) {
     auto found = find_set_to_change(call, call.args[1]);
     if (!found) return;
@@ -26,9 +33,10 @@ void sadd(Call& call) {
     found->members.expect(members[0], members.size(), limits);
     int64_t added = 0;
     for (const std::string_view member : members) added += found->members.add(member, limits);
+    if (call.blind != nullptr) write_again(*call.blind, found->members, members, limits);
     // Even without a new member its encoding may have changed.
-    if ((added == 0 && found->members.outgrown() == was_outgrown) || store_set(call, call.args[1], *found))
-        call.reply.integer(added);
+    const bool changed = added != 0 || found->members.outgrown() != was_outgrown || call.blind != nullptr;
+    if (!changed || store_set(call, call.args[1], *found)) call.reply.integer(added);
 }
 
 void srem(Call& call) {

@@ -84,6 +84,14 @@ AddCounts add_together(ZsetValue& value, const AddOptions& options, std::span<co
     return counts;
 }
 
+/// A sorted set in pages records only the members that change.
+void write_again(BlindAddition& addition, ZsetValue& value, std::span<const ZsetElement> added) {
+    for (const ZsetElement& element : added) {
+        addition.elements.push_back(element.member);
+        if (value.is_paged() && value.erase(element.member)) add_one_by_one(value, {}, {&element, 1});
+    }
+}
+
 constexpr size_t kMany = 32;
 
 /// ZADD ... INCR and ZINCRBY.
@@ -301,7 +309,9 @@ void add_to_zset(Call& call, const AddOptions& options, std::span<const ZsetElem
                                  ? add_one_by_one(found->value, options, added)
                                  : add_together(found->value, options, added);
     const int64_t changed = counts.added + counts.updated;
-    if (changed != 0 && !store_zset(call, key, found->value, found->expire_at_ms)) return;
+    if (call.blind != nullptr) write_again(*call.blind, found->value, added);
+    if ((changed != 0 || call.blind != nullptr) && !store_zset(call, key, found->value, found->expire_at_ms))
+        return;
     call.reply.integer(options.count_changed ? changed : counts.added);
 }
 

@@ -28,7 +28,6 @@
 #include "repl/paged/paged_join.h"
 #include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
-#include "types/hyperloglog.h"
 #include "types/large_string.h"
 
 namespace torc {
@@ -73,6 +72,7 @@ void CellKeyspace::begin() {
     cell_walk_.begin();
     wants_pages_ = false;
     opened_in_use_ = 0;
+    run_.blind.reset();
 }
 
 void CellKeyspace::finish() {
@@ -103,7 +103,7 @@ CellKeyspace::Draft* CellKeyspace::draft_of(std::string_view key) {
 /// Only in place of a collection of the same type: nobody who goes by names sees a difference.
 bool CellKeyspace::put_draft(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
     const bool more_may_follow = run_.pages.cold.read_in_place;
-    if (!more_may_follow || is_sibling_type(type) || bytes.size() < kLeastDraft) return false;
+    if (!more_may_follow || run_.blind || is_sibling_type(type) || bytes.size() < kLeastDraft) return false;
     // All else of that size is in pages, or about to be.
     if (type == ValueType::list || type == ValueType::stream || names_pages(bytes) || has_outgrown(type, bytes)) return false;
     // Who is told of each change sees each; and the last field that expires takes the key with it.
@@ -150,17 +150,7 @@ WriteStamp CellKeyspace::stamp(std::string_view old) {
     // A floor is older than the horizon, unless clocks were set back: what is born below it has ended.
     if (const Stamp floor = floor_of(old); __builtin_expect(floor != 0, 0))
         cluster.stamps.observe(floor, stamp_ms(floor) + 1);
-    return {cluster.actor, cluster.stamps.next(run_.now_ms)};
-}
-
-WriteStamp CellKeyspace::stamp_of_addition(const CellView& old) {
-    WriteStamp next = stamp(old.bytes());
-    // Members without backing would show a provisional expiry as a TTL.
-    if (__builtin_expect(!run_.adds_blindly, 1) || !run_.cells->cluster().promises.is_on()) return next;
-    // A collection keeps the dot of its expiry, but each write of a HyperLogLog or filter brings a new one.
-    if (!old.exists() || old.has_provisional_expiry() || is_sibling_type(old.type()))
-        next.provisional_at_ms = run_.now_ms;
-    return next;
+    return {cluster.actor, cluster.stamps.next(run_.now_ms), run_.blind ? &*run_.blind : nullptr};
 }
 
 std::string_view CellKeyspace::bytes_of(const KeyRef& key) {
@@ -328,9 +318,7 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     if (before.siblings() > 1) ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
     const bool wants_edit = old.size() >= cluster.least_patched / kEditedFraction && old.size() <= kMostEdited;
     edit_.clear();
-    // A transaction of blind writes may have a SET among its additions.
-    const bool may_add = run_.adds_blindly && (type != ValueType::string || hll::is_hyperloglog(bytes));
-    const WriteStamp next = may_add ? stamp_of_addition(before) : stamp(old);
+    const WriteStamp next = stamp(old);
     if (is_sibling_type(type))
         write_value(out_, run_.is_linearizable ? std::string_view() : old, next, bytes, expire_at_ms, type);
     else
@@ -804,7 +792,7 @@ void CellKeyspace::prepare_put(std::string_view key, std::string_view record, in
     const KeyRef at = ref(key);
     OpenedCell& opened = open(at, page_owner(ValueType::list, record)->collection);
     const CellView head = CellView::of_valid(bytes_of(at));
-    opened.write(out_, patch_, head, stamp_of_addition(head), record, expire_at_ms);
+    opened.write(out_, patch_, head, stamp(head.bytes()), record, expire_at_ms);
     (void)whole_if_shrunk(opened.pages().all);  // loads the pages that store_head() will read
     opened.keep_for_next_write(out_, patch_);
 }
@@ -815,7 +803,7 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     head.keep_digest();
     OpenedCell& opened = open(key, page_owner(ValueType::list, record)->collection);
     if (increments) opened.mark_increment();
-    const CellView next = opened.write(out_, patch_, head, stamp_of_addition(head), record, expire_at_ms);
+    const CellView next = opened.write(out_, patch_, head, stamp(head.bytes()), record, expire_at_ms);
     store_head(key, opened.pages().all, head, next);
     run_.cells->note_delta(key, patch_);
 

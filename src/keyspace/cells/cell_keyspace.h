@@ -165,8 +165,6 @@ class CellKeyspace final : public StoreKeyspace {
     bool hidden(const CellView& view) const;
     /// For a write that follows `old`, above all that was ever stamped there.
     WriteStamp stamp(std::string_view old);
-    /// Like stamp(), but asks for a provisional expiry where a blind addition would store "never".
-    WriteStamp stamp_of_addition(const CellView& old);
     bool decides_alone(ShardId shard) const;
 
     void note_long_context(const KeyRef& key, std::string_view cell);

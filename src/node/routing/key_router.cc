@@ -131,7 +131,7 @@ inline Routed KeyRouter::route_write_here(const RouteInput& in, ShardId shard, C
         !lacks_handoff(in))
         return Routed::here;
     if (need == Need::wait) return hold_write(in, shard, use, copies);
-    attempt.adds_blindly = need == Need::live_read && !is_any_write_blind(peers_, in, replicas, level) &&
+    attempt.adds_blindly = need == Need::live_read && !in.client.cluster.command.met_expired_key &&
                            CommandRules::blindness(in) == Blindness::adds && !mutant("expired-key-emptied");
     // A write must find every earlier write that a majority has acknowledged.
     JoinTerms terms{.must = is_strict, .needs_level = need == Need::quorum_read};

@@ -46,6 +46,7 @@
 #include "base/types.h"
 #include "repl/versions/dot.h"
 #include "repl/versions/provisional_expiry.h"
+#include "types/common/blind_addition.h"
 
 namespace torc {
 
@@ -53,8 +54,8 @@ namespace torc {
 struct WriteStamp {
     ActorId actor = 0;
     Stamp stamp = 0;
-    /// If not 0, a write without an expiry gets a provisional one, which records this cluster time.
-    int64_t provisional_at_ms = 0;
+    /// If set, the key's expiry stays as it is, and a provisional one is stored beside it.
+    const BlindAddition* blind = nullptr;
 };
 
 struct CollectedCell;
@@ -86,7 +87,6 @@ class CellView {
     int64_t expire_at_ms() const { return shown_expiry(expire_at_ms_); }  // kNoExpiry: never
     /// What was set for the key. A hash may go before, with the last of its fields.
     int64_t key_expire_at_ms() const { return shown_expiry(key_expire_at_ms_); }
-    bool has_provisional_expiry() const { return is_provisional(key_expire_at_ms_); }
     size_t siblings() const { return siblings_; }  // values, nil not counted
     /// The elements of a cell that is one collection and nothing else (collected_cell.h); 0 for other cells.
     size_t elements() const { return elements_; }

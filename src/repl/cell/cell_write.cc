@@ -16,12 +16,13 @@
 #include "repl/collection/single_edit.h"
 #include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
+#include "types/hyperloglog.h"
 
 namespace torc {
 
 int64_t stored_expiry(int64_t at_ms, const WriteStamp& stamp) {
-    if (at_ms == kNoExpiry)
-        return stamp.provisional_at_ms == 0 ? kNoExpiry : provisional_expiry(stamp.provisional_at_ms);
+    if (stamp.blind != nullptr) return provisional_expiry(stamp.blind->at_ms);
+    if (at_ms == kNoExpiry) return kNoExpiry;
     return is_provisional(at_ms) ? kFirstProvisionalMs - 1 : std::clamp<int64_t>(at_ms, 0, INT64_MAX - 1);
 }
 
@@ -83,6 +84,19 @@ void keep_expiries_that_rank(Cell& cell) {
     cell.expiries = std::move(kept);
 }
 
+void erase_provisional_expiries(Cell& cell) {
+    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return is_provisional(expiry.at_ms); });
+}
+
+/// True if another node may be adding to the key without knowing its expiry.
+bool takes_additions(const Cell& cell) {
+    const auto is_union = [](const Sibling& value) {
+        return value.type == ValueType::bloom || hll::is_hyperloglog(value.bytes);
+    };
+    return (!cell.collections.empty() && !read_string_head(cell)) ||
+           std::ranges::any_of(cell.siblings, is_union);
+}
+
 bool may_continue(const PlainCell& old, WriteStamp stamp) {
     return old.own && old.dot.actor == stamp.actor && old.expiry_stamp < stamp.stamp;
 }
@@ -129,11 +143,16 @@ bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueT
 
 }  // namespace
 
+void replace_expiries(Cell& cell, const ExpirySibling& expiry) {
+    is_provisional(expiry.at_ms) ? erase_provisional_expiries(cell) : cell.expiries.clear();
+    insert_expiry(cell, expiry);
+}
+
 void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms) {
     forget_strings(cell, dot);
-    if (!cell.expiries.empty() && effective_expiry(cell) == expire_at_ms) return;
-    cell.expiries.clear();
-    cell.expiries.push_back({dot, expire_at_ms});
+    if (is_provisional(expire_at_ms) || cell.expiries.empty() || effective_expiry(cell) != expire_at_ms)
+        return replace_expiries(cell, {dot, expire_at_ms});
+    erase_provisional_expiries(cell);
 }
 
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
@@ -146,17 +165,18 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
                     .expire_at_ms = at_ms,
                     .value = value};
     if (is_string && old.empty()) return write_plain(out, plain);
-    if (const auto present = read_plain(old); is_string && present && may_continue(*present, stamp)) {
+    const bool stays_plain = is_string && stamp.blind == nullptr;
+    if (const auto present = read_plain(old); stays_plain && present && may_continue(*present, stamp)) {
         plain.dot.birth = present->dot.birth;
         return write_plain(out, plain);
     }
     Cell cell = decode_valid_cell(old);
+    if (winning_value(cell) == nullptr) cell.expiries.clear();  // they were those of a deleted key
     const Dot dot = issue_dot(cell, stamp);
     cell.siblings.clear();
     cell.collections.clear();
     cell.siblings.push_back({dot, false, value, {cell.totals.begin(), cell.totals.end()}, type});
-    cell.expiries.clear();
-    cell.expiries.push_back({dot, at_ms});
+    replace_expiries(cell, {dot, at_ms});
     encode_cell(out, cell);
 }
 
@@ -167,12 +187,15 @@ void write_record(std::string& out, std::string_view old, WriteStamp stamp, Valu
     // The cell alone tells the key's expiry.
     std::string without_expiry;
     if (type == ValueType::hash && hash_end(record)) record = without_expiry = with_key_expiry(record, kNoExpiry);
-    if (write_next(out, old, stamp, type, record, at_ms, incremented, edit)) return;
+    if (stamp.blind == nullptr && write_next(out, old, stamp, type, record, at_ms, incremented, edit)) return;
     Cell cell = decode_valid_cell(old);
     const std::string_view before = shown_of_type(cell, type);
     const Dot dot = issue_dot(cell, stamp);
     std::string collection;
-    write_collection(collection, before, type, record, dot, incremented);
+    if (stamp.blind != nullptr)
+        write_blind_addition(collection, before, type, record, dot, *stamp.blind);
+    else
+        write_collection(collection, before, type, record, dot, incremented);
     cell.collections = {collection};
     if (before.empty()) cell.expiries.clear();
     cover_all_but_collection(cell, dot, at_ms);
@@ -195,7 +218,7 @@ bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,
 void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool has_expired) {
     Cell cell = decode_valid_cell(old);
     const Dot dot = issue_dot(cell, stamp);
-    if (cell.collections.empty() || !has_expired || read_string_head(cell)) cell.expiries.clear();
+    if (!has_expired || !takes_additions(cell)) cell.expiries.clear();
     cell.collections.clear();
     forget_strings(cell, dot);
     encode_cell(out, cell);

@@ -16,6 +16,9 @@ int64_t stored_expiry(int64_t at_ms, const WriteStamp& stamp);
 /// Extends the cell's context by a new dot.
 Dot issue_dot(Cell& cell, WriteStamp stamp);
 
+/// Replaces the cell's expiries. A provisional expiry replaces only provisional ones.
+void replace_expiries(Cell& cell, const ExpirySibling& expiry);
+
 /// Applies a collection's write to the rest of the cell: it removes strings, and sets the expiry if that
 /// differs.
 void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms);

@@ -1,5 +1,6 @@
 #include "repl/cell/paged_string.h"
 
+#include "repl/cell/cell_write.h"
 #include "repl/collection/cell_value.h"
 #include "types/large_string.h"
 
@@ -55,10 +56,10 @@ std::string whole_string_cell(Cell& cell, PageSet& pages) {
 
 void advance_string_head(std::string& out, Cell& cell, std::string_view record, PageSet& pages,
                          const CellDelta& delta) {
-    if (!delta.changes.empty())
+    if (!delta.changes.empty() || is_provisional(delta.expire_at_ms))
         cell.siblings[0] = {
             delta.dot, false, {}, {cell.totals.begin(), cell.totals.end()}, cell.siblings[0].type};
-    cell.expiries.assign(1, {delta.dot, delta.expire_at_ms});
+    replace_expiries(cell, {delta.dot, delta.expire_at_ms});
     encode_string_head(out, cell, LargeString(pages, record));
 }
 

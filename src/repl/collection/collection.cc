@@ -332,6 +332,22 @@ void write_whole_collection(std::string& out, std::string_view old, ValueType ty
     append_collection(out, type, shown, beside, record);
 }
 
+void write_blind_addition(std::string& out, std::string_view old, ValueType type, std::string_view record,
+                          const Dot& dot, const BlindAddition& addition) {
+    if (type == ValueType::stream) return write_collection(out, old, type, record, dot);
+    const Atoms before(old);
+    const Elements now(type, record);
+    if (type == ValueType::list) {
+        const std::vector<Atom> placed = place_blind_push(before.shown, now.all(), dot, addition.in_front);
+        return append_collection(out, type, placed, {}, record);
+    }
+    const std::unordered_set<std::string_view> written(addition.elements.begin(), addition.elements.end());
+    std::vector<Atom> shown = match_names(before.shown, now.all(), dot);
+    for (Atom& atom : shown)
+        if (written.contains(atom.element.name)) atom = {atom.element, dot, 0};
+    append_collection(out, type, shown, still_beside(before, shown, dot), record);
+}
+
 bool store_totals(std::string& out, std::string_view collection, const Dot& dot,
                   const std::function<bool(const Dot&)>& has_ended) {
     Atoms atoms(collection);

@@ -28,6 +28,7 @@
 #include "base/types.h"
 #include "repl/versions/cell_codec.h"
 #include "repl/versions/dot.h"
+#include "types/common/blind_addition.h"
 #include "types/elements.h"
 
 namespace torc {
@@ -76,6 +77,9 @@ using Incremented = std::optional<std::string_view>;
 /// type) and made `record` of it. Appends to `out`.
 void write_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
                       const Dot& dot, const Incremented& incremented = {});
+/// Like write_collection(), but the addition's elements get the dot even if they are unchanged.
+void write_blind_addition(std::string& out, std::string_view old, ValueType type, std::string_view record,
+                          const Dot& dot, const BlindAddition& addition);
 
 /// Rewrites under `dot` each total whose parts all come from ended writers, and appends the collection to
 /// `out`. Returns false and appends nothing if there is no such total. `has_ended` is true for a writer that

@@ -2,13 +2,18 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
+
+#include "base/check.h"
 
 namespace torc {
 namespace {
 
-/// The largest distance between neighbours. It allows about twenty insertions at one point, and 2^35 pushes
-/// at either end.
+/// The distance between pushed neighbours. It allows about twenty insertions at one point.
 constexpr int64_t kGap = 1 << 26;
+/// Blind pushes go beyond kFar, by kFarPerMs for each millisecond since 1970. Pushes lie closer together out
+/// there, so that they don't outrun the clock.
+constexpr int64_t kFar = int64_t{1} << 58, kFarPerMs = 1 << 19, kFarGap = 1 << 14;
 constexpr int64_t kFarthest = int64_t{1} << 61;
 /// The search for a moved element passes at most this many others.
 constexpr size_t kMaxPassed = 64;
@@ -61,8 +66,18 @@ PlaceRoom::PlaceRoom(std::optional<int64_t> before, std::optional<int64_t> behin
     };
     if (!is_near(before) || !is_near(behind)) return;
     const auto gaps = static_cast<int64_t>(count + 1);
-    from_ = before.value_or(behind ? *behind - kGap * gaps : 0);
-    step_ = before && behind ? (*behind - from_) / gaps : kGap;
+    const int64_t gap = std::abs(before.value_or(behind.value_or(0))) < kFar ? kGap : kFarGap;
+    from_ = before.value_or(behind ? *behind - gap * gaps : 0);
+    step_ = before && behind ? (*behind - from_) / gaps : gap;
+}
+
+PlaceRoom PlaceRoom::of_blind_push(bool in_front, std::optional<int64_t> outermost, size_t count,
+                                   const Dot& dot) {
+    constexpr int64_t kLastMs =
+        (kFarthest - kFar) / kFarPerMs - (int64_t{1} << 30);  // leaves room to push on
+    const int64_t far = kFar + std::min(stamp_ms(dot.stamp), kLastMs) * kFarPerMs;
+    if (in_front) return {std::nullopt, std::min(outermost.value_or(0), -far), count};
+    return {std::max(outermost.value_or(0), far), std::nullopt, count};
 }
 
 int64_t PlaceRoom::next(Rng& draw) {
@@ -91,6 +106,22 @@ std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const E
         }
         first = end - 1;
     }
+    return atoms;
+}
+
+std::vector<Atom> place_blind_push(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
+                                   bool in_front) {
+    TORC_CHECK(now.size() > before.size());
+    const size_t count = now.size() - before.size();
+    const auto outermost =
+        before.empty() ? std::nullopt : std::optional((in_front ? before.front() : before.back()).place);
+    PlaceRoom room = PlaceRoom::of_blind_push(in_front, outermost, count, dot);
+    if (!room.is_enough()) return place_elements(before, now, dot);
+    Rng draw = places_drawn_by(dot);
+    std::vector<Atom> atoms;
+    for (const Element& element : in_front ? now.first(count) : now.last(count))
+        atoms.push_back({element, dot, room.next(draw)});
+    atoms.insert(in_front ? atoms.end() : atoms.begin(), before.begin(), before.end());
     return atoms;
 }
 

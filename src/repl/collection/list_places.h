@@ -19,6 +19,10 @@ class PlaceRoom {
   public:
     /// The run lies between these places. An absent one stands for an end of the list.
     PlaceRoom(std::optional<int64_t> before, std::optional<int64_t> behind, size_t count);
+    /// The run lies beyond `outermost`, and beyond all elements that were pushed before `dot` was written,
+    /// known or not. That holds until the year 2091, for lists that average under 32 pushes a millisecond.
+    static PlaceRoom of_blind_push(bool in_front, std::optional<int64_t> outermost, size_t count,
+                                   const Dot& dot);
 
     bool is_enough() const { return step_ >= 2; }
     /// True if there is also room for ten more insertions at any point.
@@ -35,5 +39,8 @@ inline Rng places_drawn_by(const Dot& dot) {
 /// `before`: in their order. Elements that stay keep dot and place, new ones get `dot`. When there is no room
 /// between two places, all elements get new ones, and with them the dot.
 std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot);
+/// The same for a blind push, after which `now` is `before` with more elements at one end.
+std::vector<Atom> place_blind_push(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
+                                   bool in_front);
 
 }  // namespace torc

@@ -6,6 +6,7 @@
 #include "repl/collection/collection_parts.h"
 #include "repl/collection/list_places.h"
 #include "repl/collection/racing_groups.h"
+#include "repl/versions/provisional_expiry.h"
 
 namespace torc {
 namespace {
@@ -137,15 +138,16 @@ void ElementHistory::insert_at(size_t index, const HistoryEntry& entry) {
 
 // ---- a write
 
-bool ElementHistory::apply(std::string_view changes, const Dot& dot) {
+bool ElementHistory::apply(const CellDelta& delta) {
+    const Dot& dot = delta.dot;
     Rng draw = places_drawn_by(dot);
-    ByteReader from(changes);
+    ByteReader from(delta.changes);
     bool fits = true;
     for (ElementChange change; fits && read_change(from, change);) {
         if (change.kind == ChangeKind::erase)
             fits = erase(change.element.name);
         else if (change.kind == ChangeKind::insert)
-            fits = insert(change, dot, draw);
+            fits = insert(change, delta, draw);
         else if (change.kind == ChangeKind::erase_run)
             fits = erase_run(change.index, change.count);
         else if (std::string* const in_state = entry_in_state(change.element.name))
@@ -199,25 +201,28 @@ bool ElementHistory::erase(std::string_view name) {
     return by_name_->erase(name);
 }
 
-bool ElementHistory::insert(const ElementChange& change, const Dot& dot, Rng& draw) {
+bool ElementHistory::insert(const ElementChange& change, const CellDelta& delta, Rng& draw) {
     if (by_name_ || change.index > in_order_.size()) return false;
+    const HistoryEntry added = stored_by(change.element, delta.dot);
     if (type_ == ValueType::stream)
-        add(stored_by(change.element, dot));
+        add(added);
     else
-        insert_into_list(change.index, stored_by(change.element, dot), draw);
+        insert_into_list(change.index, added, is_provisional(delta.expire_at_ms), draw);
     return true;
 }
 
 /// If there is no room between the neighbours, they get new places and the new dot too. The range doubles
 /// until there is room to spare (as in order maintenance, Bender et al. 2002).
-void ElementHistory::insert_into_list(size_t index, const HistoryEntry& added, Rng& draw) {
+void ElementHistory::insert_into_list(size_t index, const HistoryEntry& added, bool is_blind, Rng& draw) {
     const size_t size = in_order_.size();
     const auto entry_at = [&](size_t at) { return ledger_.read(in_order_.from(at).element(), {}); };
     for (size_t reach = 0;; reach = 2 * reach + 1) {
         const size_t first = index - std::min(reach, index), end = std::min(index + reach, size);
-        PlaceRoom room(first == 0 ? std::nullopt : std::optional(entry_at(first - 1).shown.place),
-                       end == size ? std::nullopt : std::optional(entry_at(end).shown.place),
-                       end - first + 1);
+        const auto before = first == 0 ? std::nullopt : std::optional(entry_at(first - 1).shown.place);
+        const auto behind = end == size ? std::nullopt : std::optional(entry_at(end).shown.place);
+        PlaceRoom room = is_blind && reach == 0 && !(before && behind)
+                             ? PlaceRoom::of_blind_push(!before, before ? before : behind, 1, added.shown.dot)
+                             : PlaceRoom(before, behind, end - first + 1);
         if (!(reach == 0 ? room.is_enough() : room.is_ample())) continue;
         for (size_t at = first; at <= end; ++at) {
             HistoryEntry entry = at == index ? added : ledger_.remove(in_order_.from(at).element(), {});

@@ -42,8 +42,8 @@ class ElementHistory {
 
     /// Appends the entry of the collection's next element.
     void add(const HistoryEntry& entry);
-    /// Applies the changes of the write with this dot. Returns false if they don't fit the history.
-    bool apply(std::string_view changes, const Dot& dot);
+    /// Returns false if the delta's changes don't fit the history.
+    bool apply(const CellDelta& delta);
 
     struct Atoms {
         std::vector<Atom> shown, beside;
@@ -82,8 +82,8 @@ class ElementHistory {
     std::optional<std::string_view> bytes_of(std::string_view name);
     bool put(const ElementChange& change, const Dot& dot);
     void put_in_state(std::string& entry, const ElementChange& change, const Dot& dot);
-    bool insert(const ElementChange& change, const Dot& dot, Rng& draw);
-    void insert_into_list(size_t index, const HistoryEntry& added, Rng& draw);
+    bool insert(const ElementChange& change, const CellDelta& delta, Rng& draw);
+    void insert_into_list(size_t index, const HistoryEntry& added, bool is_blind, Rng& draw);
 
     ValueType type_;
     HistoryLedger ledger_;

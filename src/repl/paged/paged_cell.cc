@@ -45,7 +45,7 @@ bool advance_head(std::string& out, Cell& cell, CellPages& pages, std::string_vi
     ElementHistory history(*read_collection(cell.collections[0]), load_le<uint64_t>(cell.paged_tail.data()),
                            pages.history);
     for (const CellDelta& delta : deltas) {
-        if (!history.apply(delta.changes, delta.dot)) return false;
+        if (!history.apply(delta)) return false;
         cover_all_but_collection(cell, delta.dot, delta.expire_at_ms);
     }
     encode_collection_head(out, cell, history, record);
@@ -65,7 +65,7 @@ bool advance_collected_head(std::string& out, std::string_view head, const Colle
                             CellPages& pages, std::string_view record, std::span<const CellDelta> deltas) {
     ElementHistory history(old.head(), cell_weight(head), pages.history);
     for (const CellDelta& delta : deltas)
-        if (!history.apply(delta.changes, delta.dot)) return false;
+        if (!history.apply(delta)) return false;
     static thread_local std::string collection;
     history.write(collection, record);
     std::array<char, kPagedTailSize> tail{};
@@ -88,6 +88,7 @@ std::optional<size_t> entry_continued_by(const CollectedCell& head, std::span<co
     Dot latest = head.context[entry];
     for (const CellDelta& delta : deltas) {
         if (!same_entry(delta.dot, latest) || delta.dot.stamp <= latest.stamp) return std::nullopt;
+        if (is_provisional(delta.expire_at_ms)) return std::nullopt;
         if (delta.expire_at_ms != head.expire_at_ms && &delta != &deltas.back()) return std::nullopt;
         latest = delta.dot;
     }
@@ -249,7 +250,7 @@ std::optional<std::string> whole_cell(std::string_view head, const PageViews& pa
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
                                      const PagedWrite& write, CellView* made) {
     CellDelta delta{{}, head.digest(), 0, stored_expiry(write.expire_at_ms, write.stamp), write.changes};
-    const auto old = read_valid_collected(head.bytes());
+    const auto old = write.stamp.blind == nullptr ? read_valid_collected(head.bytes()) : std::nullopt;
     if (const auto entry = old ? continued_entry(*old, write.stamp.actor, write.stamp.stamp) : std::nullopt) {
         delta.dot = NextWrite{*entry, write.stamp.stamp}.dot(*old);
         if (!advance_collected_head(out, head.bytes(), *old, *entry, pages, write.record, {&delta, 1}))

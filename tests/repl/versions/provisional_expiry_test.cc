@@ -2,9 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
+#include "repl/versions/cell_codec.h"
 #include "tests/repl/cell_fixture.h"
 #include "types/elements.h"
 
@@ -18,11 +20,16 @@ struct ProvisionalExpiry : ThreeReplicas {
     static void write_set(TestReplica& replica, std::string_view member, int64_t at_ms, int64_t blind_at_ms) {
         const Element element{.name = member};
         WriteStamp stamp = replica.next();
-        stamp.provisional_at_ms = blind_at_ms;
+        const BlindAddition addition{.at_ms = blind_at_ms, .elements = {member}};
+        if (blind_at_ms != 0) stamp.blind = &addition;
         std::string out;
         write_record(out, replica.cell, stamp, ValueType::set,
                      record_of_elements(ValueType::set, {&element, 1}, false), at_ms);
         replica.cell = out;
+    }
+    static bool has_provisional_expiry(const TestReplica& replica) {
+        return std::ranges::any_of(decode_valid_cell(replica.cell).expiries,
+                                   [](const ExpirySibling& expiry) { return is_provisional(expiry.at_ms); });
     }
     void add_blindly_and_merge() {
         write_set(b, "new", kNoExpiry, kAddedMs);
@@ -48,12 +55,14 @@ TEST_F(ProvisionalExpiry, KeepsAnAdditionToAKeyThatHadExpired) {
 }
 
 TEST_F(ProvisionalExpiry, EndsWithTheNextWriteThatIsNotBlind) {
-    write_set(b, "new", kNoExpiry, kAddedMs);
-    c.receive(b);
-    for (TestReplica* const writer : {&b, &c}) {  // only the first continues its entry of the context
-        EXPECT_TRUE(writer->view().has_provisional_expiry());
+    write_set(a, "old", kNoExpiry, 0);
+    write_set(a, "new", kNoExpiry, kAddedMs);  // beside an expiry
+    write_set(b, "new", kNoExpiry, kAddedMs);  // alone
+    c.receive(b);                              // of another writer
+    for (TestReplica* const writer : {&a, &b, &c}) {
+        EXPECT_TRUE(has_provisional_expiry(*writer));
         write_set(*writer, "next", kNoExpiry, 0);
-        EXPECT_FALSE(writer->view().has_provisional_expiry());
+        EXPECT_FALSE(has_provisional_expiry(*writer));
     }
 }
 
@@ -78,7 +87,8 @@ TEST_F(ProvisionalExpiry, NeverLetsAnExpiredStringShowAgain) {
 
 TEST_F(ProvisionalExpiry, KeepsItsValueBehindACounter) {
     a.incr(7);
-    write_value(b.cell, {}, {b.actor, ++clock, kAddedMs}, "added", kNoExpiry);
+    const BlindAddition addition{.at_ms = kAddedMs};
+    write_value(b.cell, {}, {b.actor, ++clock, &addition}, "added", kNoExpiry);
     exchange(a, b);
     a.incr();
     EXPECT_EQ(a.get(), "8");

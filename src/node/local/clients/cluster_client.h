@@ -156,7 +156,7 @@ struct ClusterClient {
         bool is_behind = false;            // keys that they don't declare may be stale all the same
         bool met_damage = false;           // it is being taken back for Command::damaged_keys
         bool is_blind = false;             // a write for which fallback replicas count, whatever they know
-        bool adds_blindly = false;         // such an addition, to a copy that may have missed a new expiry
+        bool adds_blindly = false;         // such an addition, for which no majority could be read
     } attempt;
 
     /// What lasts over all attempts, until the command has run.

@@ -94,6 +94,14 @@ bool meets_expired_key(WorkerCore& worker, ClientCore& client) {
     return true;
 }
 
+/// A transaction of blind writes may have a SET among its additions. Members without backing would show a
+/// provisional expiry as a TTL.
+void mark_if_addition(WorkerCore& worker, Call& call) {
+    const bool adds = call.spec.blindness != nullptr && call.spec.blindness(call.args) == Blindness::adds;
+    if (adds && worker.run.cells->cluster().promises.is_on())
+        call.blind = &worker.run.blind.emplace(BlindAddition{.at_ms = worker.now_ms});
+}
+
 /// For a command that has taken its locks, and has changed nothing.
 Outcome refuse_attempt(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view error) {
     abandon_attempt(worker, client);
@@ -143,7 +151,6 @@ template <bool kShort>
     int64_t longest = worker.node.config.live.proto_max_bulk_bytes.load(std::memory_order_relaxed);
     int64_t largest = longest;
     uint64_t least_sequence = 0;
-    worker.run.adds_blindly = !kShort && client.cluster.attempt.adds_blindly;
     if (!kShort && worker.coordinator != nullptr) {
         if (std::string why; !fits_one_cell(worker, selected_db(*client.state), spec, args, why))
             return client.reply.error(why);
@@ -160,6 +167,7 @@ template <bool kShort>
               least_sequence};
     call.expiry_now_ms = worker.run.expiry_now_ms();
     call.max_entry_bytes = worker.node.config.live.max_entry_bytes.load(std::memory_order_relaxed);
+    if (!kShort && __builtin_expect(client.cluster.attempt.adds_blindly, 0)) mark_if_addition(worker, call);
     if (!kShort && __builtin_expect((spec.flags & kInternal) != 0, 0)) room = {};
     const bool is_followed = __builtin_expect(followers_need_reply(worker, spec), 0);
     const bool is_whole = run_bounded(call, is_followed ? std::max(room.bytes, client.bounds.reply_bytes) : room.bytes);
