@@ -461,6 +461,10 @@ void Nemesis::replace() {
     if (!quiet_ || data_at_risk_ || ring.size() < 3 || cluster_.size() >= most_machines_ ||
         !draining_.empty() || !forgotten_.empty())
         return;
+    // A drain leaves two replicas while the spare is down, and the loss of one would be that of the majority.
+    const std::shared_ptr<const RingTable> table =
+        cluster_.machine(ring[0]).process->cluster().topology()->ring;
+    if (table->state().has_spares() && table->owners(0).size() < table->state().replication_factor) return;
     const unsigned old = ring[rng_.below(ring.size())];
     replace(old, ring);
     if (options_.early_reaping) return_as_stranger(old);

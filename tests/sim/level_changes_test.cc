@@ -285,6 +285,18 @@ TEST_F(OneGroupMoves, JoinsADrainAndAReplacementUnderLoad) {
     EXPECT_EQ(count_keys(4, "old", 20), 20U);
 }
 
+TEST_F(OneGroupMoves, ADrainKeepsThreeCopiesWhileTheSpareIsSuspect) {
+    form(4);
+    isolate(3);
+    ASSERT_TRUE(
+        run_until(5 * kS, [&] { return core(1).topology()->peer(id(3))->liveness != Liveness::alive; }));
+    ASSERT_EQ(ask(1, "TORC.DRAIN"), kOk);
+    ASSERT_TRUE(run_until(kS, [&] { return ring(0).move.has_value(); }));
+    cluster_.net.heal();
+    ASSERT_TRUE(run_until(30 * kS, [&] { return ring(0).member(id(1)) == nullptr; }));
+    EXPECT_EQ(core(0).topology()->ring->owners(0).size(), 3U);
+}
+
 TEST_F(OneGroupMoves, APlannedStopHandsTheGroupOver) {
     form(3);
     const NodeId preferred = core(0).topology()->ring->owners(0).front();

@@ -299,15 +299,20 @@ void RingDriver::switch_if_wanted() {
     state_.keeper.propose(step);
 }
 
-const RingMember* RingDriver::live_spare(const std::function<bool(const RingMember&)>& fits) const {
+/// Prefers a spare that is alive to one that is suspect. Returns null if all that fit are down.
+const RingMember* RingDriver::find_spare(const std::function<bool(const RingMember&)>& fits) const {
     const RingState& ring = state_.ring();
+    const RingMember* suspect = nullptr;
     for (const RingMember& member : ring.members) {
-        if (state_.is_alive(member.id) && ring.is_spare(member.id) && fits(member)) return &member;
+        if (!ring.is_spare(member.id) || !fits(member)) continue;
+        if (state_.is_alive(member.id)) return &member;
+        const Member* const known = state_.membership.find(member.id);
+        if (known != nullptr && known->liveness == Liveness::suspect) suspect = &member;
     }
-    return nullptr;
+    return suspect;
 }
 
-/// A spare takes this node's place if there is one, so that no key has fewer copies meanwhile.
+/// A spare takes this node's place unless all are down, so that no key has fewer copies meanwhile.
 RingStep RingDriver::drain_step() const {
     const RingState& ring = state_.ring();
     RingStep step;
@@ -316,7 +321,7 @@ RingStep RingDriver::drain_step() const {
     if (ring.is_spare(step.node)) return step;
     const std::string& datacenter = ring.member(step.node)->datacenter;
     if (const RingMember* const spare =
-            live_spare([&](const RingMember& member) { return member.datacenter == datacenter; })) {
+            find_spare([&](const RingMember& member) { return member.datacenter == datacenter; })) {
         step.kind = RingStep::Kind::replace;
         step.member = *spare;
     }
@@ -327,8 +332,8 @@ RingStep RingDriver::drain_step() const {
 void RingDriver::promote_spare() {
     const RingState& ring = state_.ring();
     const RingMember* const spare =
-        live_spare([&](const RingMember& member) { return !ring.takes_spares(member.datacenter); });
-    if (spare == nullptr) return;
+        find_spare([&](const RingMember& member) { return !ring.takes_spares(member.datacenter); });
+    if (spare == nullptr || !state_.is_alive(spare->id)) return;
     log_notice("Spare node {} is given a share of the keys", node_name(spare->id));
     RingStep step;
     step.kind = RingStep::Kind::join;

@@ -45,7 +45,7 @@ class RingDriver {
     bool leads() const;
     void tend_move();
     void poll_tombstones();
-    const RingMember* live_spare(const std::function<bool(const RingMember&)>& fits) const;
+    const RingMember* find_spare(const std::function<bool(const RingMember&)>& fits) const;
     RingStep drain_step() const;
     void promote_spare();
     void request_switch_for_sentinel();
