@@ -75,6 +75,13 @@ NodeId shown_owner(const Topology& topology, const ClusterCore& cluster, ShardId
     return present;
 }
 
+ShardSet own_shown_shards(const Topology& topology, const ClusterCore& cluster) {
+    ShardSet shown;
+    for (ShardId shard = 0; shard < kShards; ++shard)
+        shown[shard] = shown_owner(topology, cluster, shard) == cluster.self;
+    return shown;
+}
+
 void make_shard_plan(ShardPlan& plan, const Topology& topology, const ClusterCore& cluster, ShardId shard,
                      Copies copies) {
     plan = ShardPlan();

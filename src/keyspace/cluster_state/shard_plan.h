@@ -73,6 +73,8 @@ bool serves_group_of(const RingTable& ring, const ClusterCore& cluster, ShardId 
 /// is there and whose copy is proven, else the first that is there, else 0. With linearizable keys the
 /// group's leader comes first, unless it may lack leaderless keys.
 NodeId shown_owner(const Topology& topology, const ClusterCore& cluster, ShardId shard);
+/// The shards of which this node is the shown_owner().
+ShardSet own_shown_shards(const Topology& topology, const ClusterCore& cluster);
 
 /// `copies`: for keys of which so many owners keep one (key_placement.h). Who decides about them is who
 /// decides for the shard, whether it keeps them or not: that's to be asked of the plan for kAllOwners.

@@ -52,8 +52,7 @@ const ShardSet& BackingWaits::shown_shards() {
     const Topology& topology = peers_.plans.topology();
     const std::pair inputs{topology.version, peers_.cluster.taken_shards()};
     if (std::exchange(shown_for_, inputs) == inputs && !has_linearizable_cells(*topology.ring)) return shown_;
-    for (ShardId shard = 0; shard < kShards; ++shard)
-        shown_[shard] = shown_owner(topology, peers_.cluster, shard) == peers_.cluster.self;
+    shown_ = own_shown_shards(topology, peers_.cluster);
     return shown_;
 }
 

@@ -83,9 +83,8 @@ std::string_view refusal_of_forwarded_walk(PeerLayer& peers, const RouteInput& i
         return kWalkIsEarly;
     const Copies copies = min_copies_of_walk(peers.cluster.placement, in.spec(), in.args);
     if (copies == kAllOwners) return {};
-    for (ShardId shard = 0; in.client.cluster.request.walked_shards == nullptr && shard < kShards; ++shard)
-        if (shown_owner(peers.plans.topology(), peers.cluster, shard) == peers.cluster.self)
-            shards.set(shard);
+    if (in.client.cluster.request.walked_shards == nullptr)
+        shards |= own_shown_shards(peers.plans.topology(), peers.cluster);
     return refusal_for_shards(peers, not_kept(peers, shards, copies), copies);
 }
 
