@@ -271,7 +271,7 @@ constexpr CommandSpec blind(CommandSpec row) {
     return blind_if([](std::span<const std::string_view>) { return kKind; }, row);
 }
 
-/// For an addition whose options are words that precede its first number or id.
+/// For an addition whose options are words that precede its first number.
 constexpr Blindness adds_without_options(std::span<const std::string_view> args) {
     const char first = args[2].empty() ? '\0' : static_cast<char>(args[2].front() | 0x20);
     return first >= 'a' && first <= 'z' ? Blindness::none : Blindness::adds;

@@ -342,6 +342,8 @@ TEST_F(FiveBackers, OnlyOneSideGrantsALockWhileBothTakeBlindWrites) {
     for (const std::string round : {"1", "2"}) {  // before and after the sides have declared each other down
         EXPECT_EQ(ask(b_, "SET {t}lock" + round + " b NX"), kOk);
         EXPECT_EQ(ask(b_, "INCR {t}id"), ":" + round + "\r\n");
+        EXPECT_EQ(ask(b_, "XADD {t}log " + round + " by b"), bulk(round + "-0"));
+        EXPECT_THAT(ask(a_, "XADD {t}log " + round + " by a"), StartsWith("-NOREPLICAS"));
         for (const unsigned machine : {a_, b_}) {
             EXPECT_EQ(ask(machine, "SET {t}plain v"), kOk);
             EXPECT_EQ(ask(machine, fmt::format("HSET {{t}}hash {}{} v", machine, round)), ":1\r\n");

@@ -432,8 +432,13 @@ constexpr KeySpec kAdds[] = {{.flags = kKeyRW | kKeyUpdate, .notes = kTrimNotes}
 constexpr uint64_t kReadSlow = kCatRead | kCatStream | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
+/// An id that the client chooses must be above all others, so it needs the whole stream.
+Blindness xadd_blindness(Args args) {
+    return args[2] == "*" ? Blindness::adds : Blindness::none;
+}
+
 constexpr CommandSpec kCommands[] = {
-    blind_if(adds_without_options,
+    blind_if(xadd_blindness,
              restated(on_write({"xadd", -5, kWrite | kDenyOom | kFast, kWriteFast, kAdds, xadd},
                                {'t', kNoEvent}, replicate_xadd),
                       replicate_xadd)),

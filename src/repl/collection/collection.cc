@@ -7,6 +7,7 @@
 
 #include "base/bytes/byte_writer.h"
 #include "base/check.h"
+#include "base/mutant.h"
 #include "repl/collection/atom_choice.h"
 #include "repl/collection/cell_value.h"
 #include "repl/collection/collection_edit.h"
@@ -344,7 +345,8 @@ void write_blind_addition(std::string& out, std::string_view old, ValueType type
     const std::unordered_set<std::string_view> written(addition.elements.begin(), addition.elements.end());
     std::vector<Atom> shown = match_names(before.shown, now.all(), dot);
     for (Atom& atom : shown)
-        if (written.contains(atom.element.name)) atom = {atom.element, dot, 0};
+        if (written.contains(atom.element.name) && !mutant("repeated-addition-lost"))
+            atom = {atom.element, dot, 0};
     append_collection(out, type, shown, still_beside(before, shown, dot), record);
 }
 

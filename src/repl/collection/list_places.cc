@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 namespace torc {
 namespace {
@@ -75,7 +76,8 @@ PlaceRoom PlaceRoom::of_blind_push(bool in_front, std::optional<int64_t> outermo
                                    const Dot& dot) {
     constexpr int64_t kLastMs =
         (kFarthest - kFar) / kFarPerMs - (int64_t{1} << 30);  // leaves room to push on
-    const int64_t far = kFar + std::min(stamp_ms(dot.stamp), kLastMs) * kFarPerMs;
+    const int64_t ms = mutant("push-ignores-time") ? 0 : std::min(stamp_ms(dot.stamp), kLastMs);
+    const int64_t far = kFar + ms * kFarPerMs;
     if (in_front) return {std::nullopt, std::min(outermost.value_or(0), -far), count};
     return {std::max(outermost.value_or(0), far), std::nullopt, count};
 }

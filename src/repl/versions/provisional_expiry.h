@@ -1,6 +1,7 @@
-// A node that adds to a key without a majority's word may find the key absent although other replicas have
-// it. Its write must then undo neither their expiry nor their value of another type. So it stores a
-// provisional expiry, which shows as "never" and records the cluster time of the addition.
+// A node that adds to a key without a majority's word may have missed the key, or its latest expiry. Its
+// write must undo neither that expiry nor a value of another type, and must outlive an expiry that had
+// passed. So it stores a provisional expiry beside those that it knows. That records the cluster time of
+// the addition, and shows as "never" where it stands alone.
 //
 // Provisional expiries are a range of times that lie 288 million years ahead. They therefore fit every form
 // of a cell, and an older release that meets one keeps the key.

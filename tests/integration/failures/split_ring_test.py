@@ -102,6 +102,28 @@ class SplitRing(DefaultCase):
         report(f"{persisted} of {len(sessions)} hashes have lost their expiry, and {hidden} strings their value")
         self.assertEqual((persisted, hidden), (0, 0))
 
+    def test_additions_outlive_what_their_side_has_missed(self):
+        nodes = self.form_apart(5)
+        expired, removed, lists = ([f"{kind}:{number}" for number in range(100)] for kind in ("old", "set", "list"))
+        run_all(nodes[0], [("SADD", key, "a", "b") for key in expired + removed])
+        run_all(nodes[0], [("RPUSH", key, "a", "b", "c") for key in lists])
+        self.cut_and_wait(*nodes[:2])
+        # The large side refuses these for the keys that have most replicas on the small one.
+        changes = [("PEXPIRE", key, 1) for key in expired] + [("SREM", key, "a") for key in removed]
+        self.assertGreater(ask_at_once([(nodes[2], change) for change in changes]).count(1), 100)
+        ask_until_served(nodes[2], [("RPUSH", key, "d") for key in lists])
+        ask_until_served(nodes[0], [("SADD", key, "a") for key in expired + removed])
+        ask_until_served(nodes[0], [("RPUSH", key, "last") for key in lists])
+        self.network.heal()
+        self.wait_until_merged()
+        lengths = [("LLEN", key) for key in lists]
+        wait_for("the pushes arrive", lambda: set(ask_until_served(nodes[-1], lengths)) == {5}, PATIENCE, pause=1)
+        members = [("SISMEMBER", key, "a") for key in expired + removed]
+        wait_for(lambda: f"{ask_until_served(nodes[-1], members).count(0)} lost additions of {len(members)} arrive",
+                 lambda: 0 not in ask_until_served(nodes[-1], members), PATIENCE, pause=1)
+        starts = ask_until_served(nodes[-1], [("LRANGE", key, 0, 2) for key in lists])
+        self.assertEqual(starts, [[b"a", b"b", b"c"]] * len(lists))
+
 
 if __name__ == "__main__":
     main()
