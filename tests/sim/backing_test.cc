@@ -300,6 +300,19 @@ TEST_P(ThreeBackers, ALateWriteOfTheEarlierCoordinatorIsNotAcknowledged) {
     EXPECT_NE(*late, kOk);
 }
 
+// With one coordinator, the second attempts all run on the node that sends them.
+TEST_P(ThreeBackers, AFlushThatIsSentAgainIsAnsweredOnlyWhenItsFirstAttemptCanNoLongerRun) {
+    ASSERT_EQ(ask(a_, "SET {t}k v"), kOk);
+    cluster_.run_for(kS);
+    cluster_.freeze(a_);
+    const Reply flush = send(b_, kLane, "FLUSHDB");
+    cluster_.run_for(1900 * kMs);
+    EXPECT_EQ(ask(c_, "EXISTS {t}k"), ":0\r\n");
+    EXPECT_EQ(*flush, "");
+    cluster_.run_for(kS);
+    EXPECT_EQ(*flush, kOk);
+}
+
 INSTANTIATE_TEST_SUITE_P(Backing, ThreeBackers, testing::Values("auto", "one"));
 
 class FiveBackers : public BackedCluster {

@@ -7,6 +7,7 @@
 #include "keyspace/cells/flush_mark.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/core/command_databases.h"
+#include "node/routing/flush_part.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -24,7 +25,6 @@ size_t flush_window(const PeerLayer& peers) {
 CommandPart flush_part(const CommandSpec& flush, ShardId shard, bool is_linearizable, NodeId self) {
     CommandPart part{is_linearizable};
     part.request.write = true;
-    part.request.resendable = is_resendable(kFlushShardCommand);
     part.request.shard = shard;
     if (is_linearizable) {
         // An executor routes the part when its turn comes: the leader may have changed, or the client left.
@@ -145,6 +145,7 @@ Routed CommandSplitter::route_flush(const RouteInput& in, PartSender* leaders) {
 
 /// A part's timeout begins when it is sent.
 void CommandSplitter::send_next(const std::shared_ptr<Flush>& flush) {
+    const bool is_linearizable = flush->parts[flush->sent].is_linearizable;
     ForwardedRequest request = std::move(flush->parts[flush->sent++].request);
     request.done = [this, flush, done = std::move(request.done)](std::string_view reply) {
         if (peers_.plans.ring().state().linearizable != flush->linearizable || reply.starts_with("-TRYAGAIN"))
@@ -154,7 +155,8 @@ void CommandSplitter::send_next(const std::shared_ptr<Flush>& flush) {
             flush->parts[flush->sent++].request.done(reply);
         if (flush->sent < flush->parts.size()) send_next(flush);
     };
-    forwarder_.send(std::move(request));
+    is_linearizable ? forwarder_.send(std::move(request))
+                    : send_flush_part(peers_, forwarder_, std::move(request));
 }
 
 Routed CommandSplitter::route_wait(const RouteInput& in) {

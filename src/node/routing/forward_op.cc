@@ -1,8 +1,9 @@
 #include "node/routing/forward_op.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
-#include "base/check.h"
 #include "base/mutant.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/key_waits.h"
@@ -63,7 +64,8 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
     if (from != target_) return false;
     switch (reply.status) {
         case BusStatus::done:
-            return on_result(reply.bytes);
+            finish(reply.bytes);
+            return true;
         case BusStatus::trace:
             peers_.runner.send_trace(request_.trace, reply.bytes);
             return false;
@@ -88,22 +90,8 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
         case BusStatus::concurrent:
             break;
     }
-    if (request_.maybe_applied) return on_deadline();
     fail("NOREPLICAS the node that coordinates this key refused; the command was not applied");
     return true;
-}
-
-/// An unanswered attempt at a flush may run until the deadline, and would delete what the client has written
-/// after the reply. So the reply to a later attempt waits that long.
-bool ForwardOp::on_result(std::string_view reply) {
-    if (!request_.maybe_applied) {
-        finish(reply);
-    } else if (reply.starts_with('-')) {
-        fail("");
-    } else {
-        held_reply_ = reply;
-    }
-    return held_reply_.empty();
 }
 
 void ForwardOp::on_receipt(NodeId from, uint64_t stamp, std::string_view merge) {
@@ -172,12 +160,7 @@ bool ForwardOp::wait_anew() {
 }
 
 void ForwardOp::fail(std::string_view text) {
-    std::string line = "-";
-    line += request_.maybe_applied
-                ? "INDOUBT write may have been applied (an earlier attempt was never answered)"
-                : text;
-    line += "\r\n";
-    finish(line);
+    finish(fmt::format("-{}\r\n", text));
 }
 
 void ForwardOp::finish(std::string_view reply) {
@@ -232,7 +215,6 @@ bool ForwardOp::retry() {
     }
     ++request_.attempts;
     if (is_named_node_gone()) return on_deadline();
-    TORC_CHECK(!request_.maybe_applied || request_.resendable);  // Invariant 3
     if (RetryOrder* const order = forwarder_.retry_order_of(request_))
         order->note_sent_again(request_.place, peers_.plans.topology().version);
     forwarder_.send(std::move(request_));
@@ -240,20 +222,15 @@ bool ForwardOp::retry() {
 }
 
 bool ForwardOp::on_peer_lost(NodeId peer) {
-    if (!held_reply_.empty()) return false;
     if (peer != target_) return on_ack(peer, {number, BusStatus::refused});
     if (is_blocked_) return wait_anew();
-    if (!request_.write || request_.resendable || retry_at_ms_ != 0) {
-        request_.maybe_applied |= request_.write && retry_at_ms_ == 0;
-        return retry();
-    }
+    if (!request_.write || request_.resendable || retry_at_ms_ != 0) return retry();
     is_target_lost_ = true;
     begin_finishing();
     return finisher_ == nullptr ? on_deadline() : check_finisher();
 }
 
 bool ForwardOp::on_tick(int64_t now_ms) {
-    if (!held_reply_.empty()) return false;
     // Nobody waits any more, and it may be for ever (WAIT).
     if (!request_.write && request_.has_lost_client()) return true;
     if (request_.has_firm_deadline && now_ms >= request_.deadline_ms) return on_deadline();
@@ -324,15 +301,11 @@ bool ForwardOp::leave_target(int64_t now_ms) {
     if (request_.waits) end_session();
     if (is_in_doubt) return on_deadline();
     if (is_blocked_) return wait_anew();
-    request_.maybe_applied |= request_.write;
     return retry();
 }
 
 bool ForwardOp::on_deadline() {
-    if (!held_reply_.empty()) {
-        finish(held_reply_);
-    } else if (request_.write && (retry_at_ms_ == 0 || request_.maybe_applied) &&
-               !mutant("doubt-forgotten")) {
+    if (request_.write && retry_at_ms_ == 0 && !mutant("doubt-forgotten")) {
         ClusterCounters::add(peers_.cluster.counters.in_doubt);
         fail("INDOUBT write may have been applied (no answer from the node that coordinates its key)");
     } else {

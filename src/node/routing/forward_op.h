@@ -34,7 +34,6 @@ class ForwardOp final : public BusOp {
 
   private:
     void try_later(int64_t at_ms);
-    bool on_result(std::string_view reply);
     bool retry();
     RetryOrder::Verdict judge_retry() const;
     bool is_named_node_gone() const;
@@ -60,7 +59,6 @@ class ForwardOp final : public BusOp {
     const int64_t sent_ms_;
     bool is_blocked_ = false;  // the target has said so
     int64_t retry_at_ms_ = 0;  // the target asked for it
-    std::string held_reply_;   // of a flush that was sent again
 
     // ---- of a finishable write
     uint64_t stamp_ = 0;        // ForwardMessage::stamp

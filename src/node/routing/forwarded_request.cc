@@ -26,6 +26,17 @@ void QueuedSelects::apply(std::string_view exec_reply, ClientState& client) cons
             client.db.store(select.db, std::memory_order_relaxed);
 }
 
+void ForwardedRequest::copy_client_fields(const ForwardedRequest& from) {
+    session = from.session;
+    origin = from.origin;
+    commands.db = from.commands.db;
+    trace = from.trace;
+    resp3 = from.resp3;
+    readonly = from.readonly;
+    read_level = from.read_level;
+    write_level = from.write_level;
+}
+
 void ForwardedRequest::adopt_resolved_read(std::string_view packed_words) {
     const std::vector<std::string_view> words = decode_words(packed_words);
     if (words.empty() || words.front() != commands.name()) return;

@@ -12,7 +12,6 @@
 #include "base/types.h"
 #include "bus/packed_commands.h"
 #include "commands/client_state.h"
-#include "keyspace/cells/internal_commands.h"
 #include "node/local/dispatch/gates.h"
 #include "node/peers/bus_executor.h"
 #include "node/routing/retry_order.h"
@@ -74,11 +73,11 @@ struct ForwardedRequest {
     int attempts = 0;
     TouchedKeys keys;             // empty: its retries need no order beyond `order`
     RetryOrder::Place place = 0;  // in its client's RetryOrder, which has taken `keys`; 0: none
-    /// An earlier attempt of a write was never answered, so no reply may say that it wasn't applied.
-    bool maybe_applied = false;
     bool has_firm_deadline = false;    // a read that doesn't wait longer for a busy node
-    bool gives_up_on_suspect = false;  // a write whose sender can find out by itself whether it has run
+    bool gives_up_on_suspect = false;  // a write whose sender settles an attempt in doubt by itself
 
+    /// Takes what Forwarder::bind_part() has set from the client.
+    void copy_client_fields(const ForwardedRequest& from);
     /// Null if no client waits for the reply.
     ClientCore* client() const { return origin == nullptr ? nullptr : origin->client(); }
     bool has_lost_client() const { return origin != nullptr && origin->client() == nullptr; }
@@ -89,9 +88,9 @@ struct ForwardedRequest {
 };
 
 /// True if the command may be sent to a second coordinator although the first may have run it. A write
-/// that both run is two writes, and a later deletion of one leaves the other. A flush creates nothing.
+/// that both run is two writes, and a later deletion of one leaves the other.
 inline bool is_resendable(const CommandSpec& spec) {
-    return !may_change_data(spec) || &spec == &kFlushShardCommand;
+    return !may_change_data(spec);
 }
 
 /// The time to the deadline of a request that may wait for ever.

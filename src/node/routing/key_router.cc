@@ -357,6 +357,7 @@ Routed KeyRouter::forward_or_redirect(const RouteInput& in, SlotId slot, const S
     packer_.pack(request.commands, in.client, in.spec(), in.args);
     request.write = write;
     request.resendable = is_resendable(in.spec());
+    request.gives_up_on_suspect = &in.spec() == &kFlushShardCommand;  // flush_part.h
     request.keys = rules_.touched_keys(in);
     request.shard = shard_of(slot);
     if (__builtin_expect(may_wait_for_elements(in.spec()), 0)) {

@@ -34,17 +34,6 @@ ForwardedRequest read_request(Args words, ShardId shard, NodeId node) {
     return request;
 }
 
-void copy_client_fields(const ForwardedRequest& from, ForwardedRequest& to) {
-    to.session = from.session;
-    to.origin = from.origin;
-    to.commands.db = from.commands.db;
-    to.trace = from.trace;
-    to.resp3 = from.resp3;
-    to.readonly = from.readonly;
-    to.read_level = from.read_level;
-    to.write_level = from.write_level;
-}
-
 /// The command itself reports a COUNT that is no positive number.
 int64_t count_of_scan(Args args) {
     int64_t count = ScanOptions().count;
@@ -216,7 +205,7 @@ Routed KeylessRouter::ask_all_owners(const RouteInput& in) {
 
 void KeylessRouter::send_share(Share sent) {
     ForwardedRequest attempt = read_request(sent.request.commands.views().front(), 0, sent.request.node);
-    copy_client_fields(sent.request, attempt);
+    attempt.copy_client_fields(sent.request);
     attempt.done = [this, share = std::make_shared<Share>(std::move(sent))](std::string_view reply) {
         if (!reply.starts_with("-NOREPLICAS") || !reassign(*share)) share->request.done(reply);
     };
@@ -238,7 +227,7 @@ bool KeylessRouter::reassign(Share& failed) {
             part.done = std::move(failed.request.done);
         else
             forwarder_.bind_part(*client, failed.whole, failed.whole->expect(), part);
-        copy_client_fields(failed.request, part);  // the client may have changed its database since
+        part.copy_client_fields(failed.request);  // the client may have changed its database since
         const ShardSet& shards = shares[part.node];
         next.push_back({failed.whole, std::move(part), shards, failed.retries_left - 1});
     }

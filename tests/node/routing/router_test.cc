@@ -3,7 +3,6 @@
 
 #include "keyspace/cells/internal_commands.h"
 #include "tests/node/cluster_fixture.h"
-#include "tests/repl/fake_exchange_copy.h"
 
 namespace torc {
 namespace {
@@ -68,7 +67,7 @@ TEST_F(Ceding, AForwardThatCameHereAllTheSameGoesOn) {
     EXPECT_EQ(answered(), "+OK\r\n");
 }
 
-TEST_F(Ceding, ARelayedFlushRunsHereWhenItsTargetIsSuspected) {
+TEST_F(Ceding, ARelayedFlushIsLeftToItsSenderWhenItsTargetIsSuspected) {
     begin();
     cede();
     const std::string shard = std::to_string(shard_);
@@ -77,18 +76,8 @@ TEST_F(Ceding, ARelayedFlushRunsHereWhenItsTargetIsSuspected) {
     peer(kC).ceded.reset(shard_);
     alive(kC, Liveness::suspect);
     publish();
-    FakeExchangeCopy third_replica;  // the flush waits until this node has compared its shards with it
-    for (int i = 0; i < 15; ++i) {
-        pass_ms(100);
-        for (const Sent& sent : sent_to(kB, BusKind::exchange)) {
-            const auto bytes = answer_exchange(third_replica, decode_exchange(sent.body).value().bytes);
-            feed(*link_of(kB), frame_of(ExchangeMessage{sent.op(), BusStatus::done, bytes.value()}, true));
-        }
-    }
-    const std::vector<Sent> replies = sent_to(kB, BusKind::forward_reply, false);
-    ASSERT_THAT(replies, SizeIs(1));
-    const auto reply = decode_forward_reply(replies.front().body);
-    EXPECT_TRUE(reply && reply->status == BusStatus::done && !reply->bytes.starts_with('-'));
+    pass_ms(100);
+    EXPECT_THAT(answered(), testing::StartsWith("-INDOUBT"));
 }
 
 TEST_F(Ceding, OneThatHasBeenRelayedEndsHere) {
