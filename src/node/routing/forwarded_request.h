@@ -71,8 +71,8 @@ struct ForwardedRequest {
     // ---- attempts
     int64_t deadline_ms = 0;  // monotonic; 0: the request timeout from when it is sent
     int attempts = 0;
-    TouchedKeys keys;             // empty: its retries need no order beyond `order`
-    RetryOrder::Place place = 0;  // in its client's RetryOrder, which has taken `keys`; 0: none
+    TouchedKeys keys;                  // empty: its retries need no order beyond `order`
+    RetryOrder::Place place = 0;       // in its client's RetryOrder, which has taken `keys`; 0: none
     bool has_firm_deadline = false;    // a read that doesn't wait longer for a busy node
     bool gives_up_on_suspect = false;  // a write whose sender settles an attempt in doubt by itself
 
