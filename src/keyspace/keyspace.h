@@ -142,6 +142,8 @@ struct RunningCommand {
     std::string patched_changes;
     /// Set from CellKeyspace::begin() to the next, if the command is such an addition.
     std::optional<BlindAddition> blind;
+    /// Likewise, if it overwrites strings although no majority could be read.
+    bool overwrites_blindly = false;
     /// The command runs on the leader of a consensus group, and its changes become an entry.
     bool is_linearizable = false;
     /// The command's result depends on something having expired, in `expiry_shard`.

@@ -417,6 +417,19 @@ TEST_F(FiveBackers, AnAdditionAtLevelOneKeepsTheExpiryAndTheString) {
     expect_everywhere("EXPIRETIME {t}hash", ":4000000000\r\n");
 }
 
+TEST_F(FiveBackers, AnAdditionKeepsTheIncrementsOfOtherFields) {
+    ASSERT_EQ(ask(a_, "HSET {t}hash n 10"), ":1\r\n");
+    split_off_first_replica();
+    ASSERT_EQ(ask(b_, "HINCRBY {t}hash n 5"), ":15\r\n");
+    heal();
+    ASSERT_EQ(ask(a_, "HINCRBY {t}hash n 1"), ":16\r\n");
+    split_off_first_replica();
+    ASSERT_EQ(ask(a_, "HSET {t}hash f v"), ":1\r\n");
+    ASSERT_EQ(ask(b_, "HSET {t}hash g v"), ":1\r\n");
+    heal();
+    expect_everywhere("HGET {t}hash n", bulk("16"));
+}
+
 /// The parameter is the number of elements before the split. Hundreds of them are kept in pages.
 class StaleCopy : public FiveBackers, public testing::WithParamInterface<int> {
   protected:
@@ -476,6 +489,28 @@ TEST_P(StaleCopy, APushLandsBeyondAllEarlierElements) {
         heal();
         expect_everywhere("LRANGE {t}list 0 2", "*3\r\n" + bulk("x") + bulk(old_) + bulk("d"));
         expect_everywhere("LRANGE {t}list -3 -1", "*3\r\n" + bulk("d") + bulk("y") + bulk("z"));
+    }
+}
+
+TEST_P(StaleCopy, AWriteOnASideWithoutTheKeyReplacesOlderIncrementsAndExpiries) {
+    ASSERT_EQ(ask(connect(a_), {"INCRBY {t}n 50", "SET {t}plain old", "SET {t}long old EX 4000000000",
+                                "HINCRBY {t}hash n 50", "ZINCRBY {t}zset 50 n"}),
+              ":50\r\n+OK\r\n+OK\r\n:50\r\n" + bulk("50"));
+    split(others_);
+    cluster_.run_for(5 * kS);
+    ASSERT_EQ(ask(connect(others_[0]),
+                  {"SET {t}n 7", "SET {t}plain new EXAT 4000000000", "SET {t}long new EXAT 4000000000",
+                   "SET {t}set new EXAT 4000000000", "HSET {t}hash n 7", "ZADD {t}zset 7 n"}),
+              "+OK\r\n+OK\r\n+OK\r\n+OK\r\n:1\r\n:1\r\n");
+    heal();
+    for (const std::string key : {"plain", "long", "set"}) {
+        expect_everywhere("GET {t}" + key, bulk("new"));
+        expect_everywhere("EXPIRETIME {t}" + key, ":4000000000\r\n");
+    }
+    for (const char* const sum : {"7", "8"}) {
+        for (const char* const read : {"GET {t}n", "HGET {t}hash n", "ZSCORE {t}zset n"})
+            expect_everywhere(read, bulk(sum));
+        ask(connect(a_), {"INCR {t}n", "HINCRBY {t}hash n 1", "ZINCRBY {t}zset 1 n"});
     }
 }
 

@@ -73,6 +73,7 @@ void CellKeyspace::begin() {
     wants_pages_ = false;
     opened_in_use_ = 0;
     run_.blind.reset();
+    run_.overwrites_blindly = false;
 }
 
 void CellKeyspace::finish() {
@@ -150,7 +151,8 @@ WriteStamp CellKeyspace::stamp(std::string_view old) {
     // A floor is older than the horizon, unless clocks were set back: what is born below it has ended.
     if (const Stamp floor = floor_of(old); __builtin_expect(floor != 0, 0))
         cluster.stamps.observe(floor, stamp_ms(floor) + 1);
-    return {cluster.actor, cluster.stamps.next(run_.now_ms), run_.blind ? &*run_.blind : nullptr};
+    return {cluster.actor, cluster.stamps.next(run_.now_ms), run_.blind ? &*run_.blind : nullptr,
+            run_.overwrites_blindly};
 }
 
 std::string_view CellKeyspace::bytes_of(const KeyRef& key) {

@@ -122,7 +122,7 @@ inline Routed KeyRouter::route_write_here(const RouteInput& in, ShardId shard, C
     const Use use = use_of_write(in, replicas, level);
     ClusterClient::Attempt& attempt = in.client.cluster.attempt;
     attempt.is_blind = use == Use::blind_write;
-    attempt.adds_blindly = false;
+    attempt.adds_blindly = attempt.overwrites_blindly = false;
     if (!can_write(in, replicas, level, rules_.bytes_added(in))) return Routed::refused;
     const Need need =
         mutant("stale-coordinator") ? Need::nothing : peers_.own_copy.need_of(shard, use, level, copies);
@@ -133,6 +133,7 @@ inline Routed KeyRouter::route_write_here(const RouteInput& in, ShardId shard, C
     if (need == Need::wait) return hold_write(in, shard, use, copies);
     attempt.adds_blindly = need == Need::live_read && !in.client.cluster.command.met_expired_key &&
                            CommandRules::blindness(in) == Blindness::adds && !mutant("expired-key-emptied");
+    attempt.overwrites_blindly = need == Need::live_read && !is_any_write_blind(peers_, in, replicas, level);
     // A write must find every earlier write that a majority has acknowledged.
     JoinTerms terms{.must = is_strict, .needs_level = need == Need::quorum_read};
     if (terms.needs_level && level == Consistency::local_quorum) terms.level = level;

@@ -56,6 +56,8 @@ struct WriteStamp {
     Stamp stamp = 0;
     /// If set, the key's expiry stays as it is, and a provisional one is stored beside it.
     const BlindAddition* blind = nullptr;
+    /// For write_value(): the value also replaces older increments and expiries that this copy lacks.
+    bool overwrites_blindly = false;
 };
 
 struct CollectedCell;
@@ -147,7 +149,8 @@ bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,
 void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool has_expired = false);
 /// The values stay as they are; kNoExpiry: PERSIST.
 void write_expiry(std::string& out, std::string_view old, WriteStamp stamp, int64_t expire_at_ms);
-/// Values and expiry stay. False, and `out` is unspecified, when the actor's running total would overflow.
+/// Values and expiry stay. False, and `out` is unspecified, when the actor's running total would overflow, or
+/// a blind SET hides totals. The caller then writes the sum as a value.
 bool write_add(std::string& out, std::string_view old, WriteStamp stamp, int64_t amount);
 /// The same for INCRBYFLOAT, exact to 17 decimals. False, too, for an amount of 10^37 or more: the caller may
 /// write the sum as a value instead.

@@ -100,7 +100,7 @@ void merge_collections(Cell& result, const Cell& local, const Cell& incoming, si
         const CollectionSide mine{of_type(local, type), [&](const Dot& dot) { return covers(local, dot); }};
         const CollectionSide theirs{of_type(incoming, type), [&](const Dot& dot) { return covers(incoming, dot); }};
         if (mine.collection.empty() && theirs.collection.empty()) continue;
-        JoinedCollection joined = join_collections(mine, theirs, most, dropped);
+        JoinedCollection joined = join_collections(mine, theirs, result, most, dropped);
         difference.from_local |= joined.differs_from_local;
         difference.from_incoming |= joined.differs_from_incoming;
         if (!joined.bytes.empty()) bytes.push_back(std::move(joined.bytes));

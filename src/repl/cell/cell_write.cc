@@ -23,7 +23,8 @@ namespace torc {
 int64_t stored_expiry(int64_t at_ms, const WriteStamp& stamp) {
     if (stamp.blind != nullptr) return provisional_expiry(stamp.blind->at_ms);
     if (at_ms == kNoExpiry) return kNoExpiry;
-    return is_provisional(at_ms) ? kFirstProvisionalMs - 1 : std::clamp<int64_t>(at_ms, 0, INT64_MAX - 1);
+    if (is_provisional(at_ms) || marks_overwrite(at_ms)) return kFirstProvisionalMs - 1;
+    return std::clamp<int64_t>(at_ms, 0, INT64_MAX - 1);
 }
 
 Dot issue_dot(Cell& cell, WriteStamp stamp) {
@@ -74,12 +75,13 @@ std::string_view shown_of_type(const Cell& cell, ValueType type) {
     return cell.collections[static_cast<size_t>(shown - heads.data())];
 }
 
-/// Removes all expiries but the provisional ones that keep a value or collection behind another.
+/// Removes all expiries but those that keep a value or collection behind another, or hide totals.
 void keep_expiries_that_rank(Cell& cell) {
     const bool has_rivals = cell.siblings.size() + cell.collections.size() + cell.totals.size() > 1;
     decltype(cell.expiries) kept;
     for (const ExpirySibling& expiry : cell.expiries)
-        if (has_rivals && is_provisional(expiry.at_ms) && ranks_last(cell, expiry.dot))
+        if ((has_rivals && is_provisional(expiry.at_ms) && ranks_last(cell, expiry.dot)) ||
+            (marks_overwrite(expiry.at_ms) && hides_totals(cell)))
             kept.push_back(expiry);
     cell.expiries = std::move(kept);
 }
@@ -103,6 +105,7 @@ bool may_continue(const PlainCell& old, WriteStamp stamp) {
 
 bool add(std::string& out, std::string_view old, WriteStamp stamp, const Decimal& amount) {
     Cell cell = decode_valid_cell(old);
+    if (hides_totals(cell)) return false;
     // An expiry that a race left on a deleted key isn't this new key's.
     if (winning_value(cell) == nullptr && !has_unseen(cell, nullptr) && cell.collections.empty()) cell.expiries.clear();
     const Dot dot = issue_dot(cell, stamp);
@@ -157,7 +160,8 @@ void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms) 
 
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
                  int64_t expire_at_ms, ValueType type) {
-    const int64_t at_ms = stored_expiry(expire_at_ms, stamp);
+    int64_t at_ms = stored_expiry(expire_at_ms, stamp);
+    if (stamp.overwrites_blindly) at_ms = expiry_of_overwrite(at_ms);
     const bool is_string = type == ValueType::string;
     PlainCell plain{.own = true,
                     .dot = {stamp.actor, stamp.stamp, stamp.stamp},

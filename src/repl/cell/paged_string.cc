@@ -32,7 +32,7 @@ std::optional<StringHead> read_string_head(const Cell& cell) {
 bool can_move_string_to_pages(const Cell& cell) {
     const Sibling* const value = winning_value(cell);
     return value != nullptr && cell.siblings.size() == 1 && cell.collections.empty() &&
-           !has_unseen(cell, value);
+           !has_unseen(cell, value) && !hides_totals(cell);
 }
 
 bool move_string_to_pages(std::string& out, Cell& cell, PageSet& pages) {

@@ -3,6 +3,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "repl/collection/cell_value.h"
 #include "repl/collection/collection_parts.h"
 #include "repl/collection/racing_groups.h"
 
@@ -25,8 +26,8 @@ std::vector<Atom> as_in_record(ValueType type, std::string_view record, std::vec
 
 }  // namespace
 
-AtomChoice::AtomChoice(ValueType type, size_t max_siblings, std::vector<Atom> all)
-    : type_(type), max_siblings_(std::max<size_t>(max_siblings, 1)) {
+AtomChoice::AtomChoice(ValueType type, size_t max_siblings, const Cell& merged, std::vector<Atom> all)
+    : type_(type), max_siblings_(std::max<size_t>(max_siblings, 1)), merged_(merged) {
     if (type == ValueType::list)
         shown = std::move(all);
     else
@@ -59,6 +60,9 @@ void AtomChoice::choose_one(std::span<const Atom> atoms) {
     std::vector<Atom> stored, parts;
     for (const Atom& atom : atoms) (atom.role == Atom::Role::added ? parts : stored).push_back(atom);
     if (!stored.empty()) {
+        // Not by its stamp: a writer that increments its own value renews that, and keeps the others' parts.
+        if (const Dot& last = stored.back().dot; has_added_blindly(merged_, last))
+            std::erase_if(parts, [&](const Atom& part) { return part.dot.stamp < last.birth; });
         parts.insert(parts.begin(), stored.back());
         parts.front().role = Atom::Role::stored;
         stored.pop_back();

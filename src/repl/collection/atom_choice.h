@@ -35,7 +35,9 @@ inline void keep_texts(Atom& atom, Texts& texts) {
 class AtomChoice {
   public:
     /// `all`: sorted by stands_before(), without totals. `max_siblings`: values that one element may keep.
-    AtomChoice(ValueType type, size_t max_siblings, std::vector<Atom> all);
+    /// `merged` has the expiries after the merge, which tell who has added blindly. Such a writer's value
+    /// replaces the increments that preceded its first write to the key.
+    AtomChoice(ValueType type, size_t max_siblings, const Cell& merged, std::vector<Atom> all);
 
     /// Encodes the collection, which must have an atom. For `outgrown` see record_of_elements().
     std::string collection(bool outgrown) &&;
@@ -50,6 +52,7 @@ class AtomChoice {
 
     ValueType type_;
     size_t max_siblings_;
+    const Cell& merged_;
     Texts texts_;
 };
 

@@ -16,9 +16,32 @@
 namespace torc {
 namespace {
 
+/// The dot of a blind SET, if no value or collection was written after it.
+const Dot* blind_overwrite(const Cell& cell) {
+    for (const ExpirySibling& mark : cell.expiries) {
+        const auto is_later_value = [&](const Sibling& value) {
+            return !value.nil && ranks_before(value.dot, mark.dot);
+        };
+        const auto is_later_collection = [&](std::string_view collection) {
+            const auto head = read_collection(collection);
+            return head && ranks_before(head->latest(), mark.dot);
+        };
+        if (marks_overwrite(mark.at_ms) && std::ranges::none_of(cell.siblings, is_later_value) &&
+            std::ranges::none_of(cell.collections, is_later_collection) && !mutant("blind-set-concurrent"))
+            return &mark.dot;
+    }
+    return nullptr;
+}
+
+bool is_overwritten(const Cell& cell, const Total& total, const Sibling* value) {
+    const Dot* const overwrite = value == nullptr ? nullptr : blind_overwrite(cell);
+    return overwrite != nullptr && *overwrite == value->dot && total.dot.stamp < overwrite->stamp;
+}
+
 /// The latest state of the total that `value` or a delete beside it has seen; null when none has. A delete
 /// counts whatever value wins: it removed these increments, and a racing SET must not bring them back.
 const Total* seen_of(const Cell& cell, const Total& total, const Sibling* value) {
+    if (is_overwritten(cell, total, value)) return &total;
     const Total* latest = nullptr;
     for (const Sibling& sibling : cell.siblings) {
         if (!sibling.nil && &sibling != value) continue;
@@ -64,14 +87,20 @@ struct LatestExpiries {
     int64_t provisional = kNoExpiry;  // kNoExpiry: there is none
 
     explicit LatestExpiries(const Cell& cell) {
-        for (const ExpirySibling& expiry : cell.expiries) {
-            if (is_provisional(expiry.at_ms))
-                provisional = std::max(provisional, expiry.at_ms);
-            else if (!std::exchange(has_definite, true) || expiry.at_ms == kNoExpiry)
-                definite = expiry.at_ms;
-            else if (definite != kNoExpiry)
-                definite = std::max(definite, expiry.at_ms);
-        }
+        const Dot* const overwrite = blind_overwrite(cell);
+        for (const ExpirySibling& expiry : cell.expiries)
+            if (overwrite == nullptr || ranks_before(expiry.dot, *overwrite)) count(expiry.at_ms);
+        for (const ExpirySibling& expiry : cell.expiries)
+            if (&expiry.dot == overwrite && !has_definite) count(expiry.at_ms);
+    }
+    void count(int64_t stored_ms) {
+        const int64_t at_ms = shown_expiry(stored_ms);
+        if (is_provisional(stored_ms))
+            provisional = std::max(provisional, stored_ms);
+        else if (!std::exchange(has_definite, true) || at_ms == kNoExpiry)
+            definite = at_ms;
+        else if (definite != kNoExpiry)
+            definite = std::max(definite, at_ms);
     }
     /// True if the key had expired before the latest addition, which then counts as a new key.
     bool added_after_expiry() const {
@@ -104,11 +133,14 @@ const Dot& last_entry(const Cell& cell) {
     return *std::ranges::min_element(cell.context, ranks_before);
 }
 
-bool ranks_last(const Cell& cell, const Dot& dot) {
-    const auto marks_writer = [&dot](const ExpirySibling& expiry) {
+bool has_added_blindly(const Cell& cell, const Dot& dot) {
+    return std::ranges::any_of(cell.expiries, [&dot](const ExpirySibling& expiry) {
         return is_provisional(expiry.at_ms) && same_entry(expiry.dot, dot);
-    };
-    return std::ranges::any_of(cell.expiries, marks_writer) && !LatestExpiries(cell).added_after_expiry();
+    });
+}
+
+bool ranks_last(const Cell& cell, const Dot& dot) {
+    return has_added_blindly(cell, dot) && !LatestExpiries(cell).added_after_expiry();
 }
 
 const Sibling* winning_value(const Cell& cell) {
@@ -129,6 +161,12 @@ std::vector<const Sibling*> ranked_values(const Cell& cell) {
 
 bool has_unseen(const Cell& cell, const Sibling* value) {
     return std::ranges::any_of(cell.totals, [&](const Total& total) { return is_unseen(cell, total, value); });
+}
+
+bool hides_totals(const Cell& cell) {
+    const Dot* const overwrite = cell.totals.empty() ? nullptr : blind_overwrite(cell);
+    const auto is_older = [&](const Total& total) { return total.dot.stamp < overwrite->stamp; };
+    return overwrite != nullptr && std::ranges::any_of(cell.totals, is_older);
 }
 
 const CollectionHead* shown_collection(const Cell& cell, std::span<const CollectionHead> heads) {

@@ -17,7 +17,9 @@ bool ranks_before(const Dot& a, const Dot& b);
 /// Of the context, the one that ranks before all others: the last that was written under.
 const Dot& last_entry(const Cell& cell);
 
-/// True if the dot's writer has a provisional expiry, and no other writer's key had expired by then. Its
+/// True if the dot's writer has a provisional expiry.
+bool has_added_blindly(const Cell& cell, const Dot& dot);
+/// True if the dot's writer has added blindly, and no other writer's key had expired by then. Its
 /// value or collection then ranks behind all others, as a server that had seen them would have answered
 /// WRONGTYPE.
 bool ranks_last(const Cell& cell, const Dot& dot);
@@ -29,6 +31,8 @@ std::vector<const Sibling*> ranked_values(const Cell& cell);
 
 /// Whether a total goes beyond what `value` (null: no value) and the deletes beside it have seen.
 bool has_unseen(const Cell& cell, const Sibling* value);
+/// True if a blind SET has replaced totals that it hadn't seen. It does so only while they don't change.
+bool hides_totals(const Cell& cell);
 /// `value` (null: nothing, counted as 0) plus the increments unseen; its own bytes where nothing is unseen
 /// or they are no number.
 void append_shown(std::string& to, const Cell& cell, const Sibling* value);
@@ -43,7 +47,8 @@ size_t drop_lowest_values(Cell& cell, size_t max);
 const CollectionHead* shown_collection(const Cell& cell, std::span<const CollectionHead> heads);
 
 /// The latest of the expiries; kNoExpiry when one of them is that, or there is none. The result is
-/// provisional only if there are no others, or they had all passed at the time of the addition.
+/// provisional only if there are no others, or they had all passed at the time of the addition. If the latest
+/// write is a blind SET, older expiries don't count, and its own gives way to later ones.
 int64_t effective_expiry(const Cell& cell);
 
 /// Several values, and each is a HyperLogLog: shown is then what has the elements of all, the highest of each

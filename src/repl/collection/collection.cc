@@ -394,7 +394,7 @@ std::string without_collection(std::string_view cell, ValueType type) {
 }
 
 JoinedCollection join_collections(const CollectionSide& local, const CollectionSide& incoming,
-                                  size_t max_siblings, size_t* dropped) {
+                                  const Cell& merged, size_t max_siblings, size_t* dropped) {
     const Atoms mine(local.collection), theirs(incoming.collection);
     const ValueType type = local.collection.empty() ? theirs.head.type : mine.head.type;
     JoinedCollection joined;
@@ -408,7 +408,7 @@ JoinedCollection join_collections(const CollectionSide& local, const CollectionS
         joined.bytes = incoming.collection;
         return joined;
     }
-    AtomChoice choice(type, max_siblings, std::move(all));
+    AtomChoice choice(type, max_siblings, merged, std::move(all));
     if (dropped != nullptr) *dropped += choice.dropped;
     const bool outgrown = (!local.collection.empty() && has_outgrown(type, mine.head.record)) ||
                           (!incoming.collection.empty() && has_outgrown(type, theirs.head.record));

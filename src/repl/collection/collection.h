@@ -104,8 +104,8 @@ struct JoinedCollection {
     bool differs_from_local = false, differs_from_incoming = false;
 };
 /// Both sides must have the same type. An element keeps at most `max_siblings` values, and `dropped` counts
-/// the rest.
+/// the rest. `merged` has the result's expiries.
 JoinedCollection join_collections(const CollectionSide& local, const CollectionSide& incoming,
-                                  size_t max_siblings, size_t* dropped);
+                                  const Cell& merged, size_t max_siblings, size_t* dropped);
 
 }  // namespace torc

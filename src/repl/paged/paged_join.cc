@@ -44,6 +44,7 @@ class Joiner {
         if (merge_cells(rest_, mine, without_collection(theirs, type()), limits.max_siblings, &dropped_) ==
             Merged::unchanged)
             rest_ = mine;
+        merged_ = decode_valid_cell(rest_);
     }
 
     PagedJoin in_place(const CopyDifference& difference) {
@@ -88,7 +89,7 @@ class Joiner {
     PagedJoin whole(std::vector<Atom> all) {
         if (all.empty()) return {rest_, dropped_};
         std::ranges::sort(all, stands_before);
-        AtomChoice choice(type(), limits_.max_siblings, std::move(all));
+        AtomChoice choice(type(), limits_.max_siblings, merged_, std::move(all));
         PagedJoin joined{{}, dropped_ + choice.dropped};
         const std::string collection = std::move(choice).collection(type() != ValueType::list);
         Cell cell = decode_valid_cell(rest_);
@@ -117,7 +118,7 @@ class Joiner {
         std::vector<Atom> before;
         if (const auto found = atoms_.find(changes.front().atom))
             for_each_atom(*found, [&](const Atom& atom) { before.push_back(atom); });
-        AtomChoice choice(type(), limits_.max_siblings, after_changes(std::move(before), changes));
+        AtomChoice choice(type(), limits_.max_siblings, merged_, after_changes(std::move(before), changes));
         dropped_ += choice.dropped;
         if (choice.shown.empty())
             atoms_.erase(changes.front().atom.element.name);
@@ -148,7 +149,7 @@ class Joiner {
             return true;
         });
         std::ranges::sort(state, stands_before);
-        const AtomChoice choice(type(), limits_.max_siblings, std::move(state));
+        const AtomChoice choice(type(), limits_.max_siblings, merged_, std::move(state));
         dropped_ += choice.dropped;
         for (const std::string_view name : {Elements::kCounters, Elements::kGroups}) {
             std::vector<Atom> beside;
@@ -164,6 +165,7 @@ class Joiner {
     PagedAtoms atoms_;
     PagedJoinLimits limits_;
     std::string rest_;  // the resulting cell without its collection
+    Cell merged_;       // views rest_
     size_t dropped_ = 0;
     Texts texts_;
 };

@@ -124,6 +124,19 @@ class SplitRing(DefaultCase):
         starts = ask_until_served(nodes[-1], [("LRANGE", key, 0, 2) for key in lists])
         self.assertEqual(starts, [[b"a", b"b", b"c"]] * len(lists))
 
+    def test_a_set_replaces_older_counts_and_expiries(self):
+        nodes = self.form_apart(5)
+        run_all(nodes[0], [("INCRBY", key, 50) for key in IDS] + [("SET", key, "old") for key in LOCKS])
+        self.cut_and_wait(*nodes[:2])
+        ask_until_served(nodes[0], [("SET", key, 7) for key in IDS] + [("SET", key, "new", "EX", 900) for key in LOCKS])
+        self.network.heal()
+        self.wait_until_merged()
+        reads = [("GET", key) for key in LOCKS + IDS]
+        wait_for("the SETs arrive", lambda: not {b"old", b"50"} & set(ask_until_served(nodes[-1], reads)), PATIENCE,
+                 pause=1)
+        self.assertEqual(set(ask_until_served(nodes[-1], [("INCR", key) for key in IDS])), {8})
+        self.assertNotIn(-1, ask_until_served(nodes[-1], [("TTL", key) for key in LOCKS]))
+
 
 if __name__ == "__main__":
     main()

@@ -97,12 +97,55 @@ TEST_F(ProvisionalExpiry, KeepsItsValueBehindACounter) {
 }
 
 TEST_F(ProvisionalExpiry, CannotBeSetByAClient) {
-    for (const int64_t at_ms : {kFirstProvisionalMs, kFirstProvisionalMs + kProvisionalSpanMs - 1}) {
+    for (const int64_t at_ms :
+         {kFirstProvisionalMs, kFirstOverwriteMs - 1, kFirstOverwriteMs + kProvisionalSpanMs - 1}) {
         a.set("v", at_ms);
         EXPECT_EQ(a.view().expire_at_ms(), kFirstProvisionalMs - 1);
     }
-    a.set("v", kFirstProvisionalMs + kProvisionalSpanMs);
-    EXPECT_EQ(a.view().expire_at_ms(), kFirstProvisionalMs + kProvisionalSpanMs);
+    a.set("v", kFirstOverwriteMs + kProvisionalSpanMs);
+    EXPECT_EQ(a.view().expire_at_ms(), kFirstOverwriteMs + kProvisionalSpanMs);
+}
+
+/// `b` sets the key without a copy of it.
+struct BlindOverwrite : ProvisionalExpiry {
+    void set_blindly(std::string_view value, int64_t at_ms) {
+        WriteStamp stamp = b.next();
+        stamp.overwrites_blindly = true;
+        write_value(b.cell, {}, stamp, value, at_ms);
+        EXPECT_EQ(b.view().expire_at_ms(), at_ms);
+    }
+};
+
+TEST_F(BlindOverwrite, HidesOlderIncrementsUntilTheNextValue) {
+    a.incr(50);
+    set_blindly("7", 9000);
+    exchange(a, b);
+    EXPECT_EQ(a.get(), "7");
+    for (const int64_t at_ms : {int64_t{100}, kNoExpiry, int64_t{200}}) {
+        a.expire(at_ms);
+        EXPECT_EQ(a.view().expire_at_ms(), at_ms);
+        EXPECT_EQ(a.get(), "7");
+    }
+    std::string out;
+    EXPECT_FALSE(write_add(out, a.cell, a.next(), 1));
+}
+
+TEST_F(BlindOverwrite, CountsLaterIncrements) {
+    a.incr(50);
+    set_blindly("7", kNoExpiry);
+    c.incr(2);
+    exchange(a, b);
+    exchange(a, c);
+    EXPECT_EQ(a.get(), "9");
+}
+
+TEST_F(BlindOverwrite, LeavesItsExpiryToNoLaterWrite) {
+    write_set(a, "old", kNoExpiry, 0);
+    set_blindly("v", 100);
+    write_set(a, "later", kNoExpiry, 0);
+    exchange(a, b);
+    EXPECT_EQ(a.view().type(), ValueType::set);
+    EXPECT_EQ(a.view().expire_at_ms(), kNoExpiry);
 }
 
 }  // namespace

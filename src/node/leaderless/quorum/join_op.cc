@@ -568,6 +568,7 @@ bool JoinOp::finish(bool met) {
         client->cluster.attempt.joined = pauses_ == peers_.fencing.pauses() && !is_of_older_ring;
         client->cluster.attempt.caught_up &= client->cluster.attempt.joined;
         client->cluster.attempt.adds_blindly &= !met;
+        client->cluster.attempt.overwrites_blindly &= !met;
         client->cluster.attempt.join_failed =
             client->cluster.attempt.joined && (terms_.must || terms_.needs_level || is_behind()) && !met;
         client->cluster.command.was_damaged = client->cluster.attempt.joined && terms_.own_damaged;

@@ -157,6 +157,8 @@ struct ClusterClient {
         bool met_damage = false;           // it is being taken back for Command::damaged_keys
         bool is_blind = false;             // a write for which fallback replicas count, whatever they know
         bool adds_blindly = false;         // such an addition, for which no majority could be read
+        bool overwrites_blindly =
+            false;  // the same of a SET, unless its level or policy prefers availability
     } attempt;
 
     /// What lasts over all attempts, until the command has run.

@@ -94,11 +94,13 @@ bool meets_expired_key(WorkerCore& worker, ClientCore& client) {
     return true;
 }
 
-/// A transaction of blind writes may have a SET among its additions. Members without backing would show a
-/// provisional expiry as a TTL.
-void mark_if_addition(WorkerCore& worker, Call& call) {
-    const bool adds = call.spec.blindness != nullptr && call.spec.blindness(call.args) == Blindness::adds;
-    if (adds && worker.run.cells->cluster().promises.is_on())
+/// A transaction of blind writes may have both kinds. Members without backing would take the marks that these
+/// writes store for a TTL.
+void mark_blind_write(WorkerCore& worker, const ClusterClient::Attempt& attempt, Call& call) {
+    if (call.spec.blindness == nullptr || !worker.run.cells->cluster().promises.is_on()) return;
+    const Blindness kind = call.spec.blindness(call.args);
+    worker.run.overwrites_blindly = attempt.overwrites_blindly && kind == Blindness::overwrites;
+    if (attempt.adds_blindly && kind == Blindness::adds)
         call.blind = &worker.run.blind.emplace(BlindAddition{.at_ms = worker.now_ms});
 }
 
@@ -167,7 +169,9 @@ template <bool kShort>
               least_sequence};
     call.expiry_now_ms = worker.run.expiry_now_ms();
     call.max_entry_bytes = worker.node.config.live.max_entry_bytes.load(std::memory_order_relaxed);
-    if (!kShort && __builtin_expect(client.cluster.attempt.adds_blindly, 0)) mark_if_addition(worker, call);
+    if (const ClusterClient::Attempt& attempt = client.cluster.attempt;
+        !kShort && __builtin_expect(attempt.adds_blindly || attempt.overwrites_blindly, 0))
+        mark_blind_write(worker, attempt, call);
     if (!kShort && __builtin_expect((spec.flags & kInternal) != 0, 0)) room = {};
     const bool is_followed = __builtin_expect(followers_need_reply(worker, spec), 0);
     const bool is_whole = run_bounded(call, is_followed ? std::max(room.bytes, client.bounds.reply_bytes) : room.bytes);
