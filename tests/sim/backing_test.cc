@@ -434,6 +434,7 @@ TEST_F(FiveBackers, AnAdditionKeepsTheIncrementsOfOtherFields) {
 class StaleCopy : public FiveBackers, public testing::WithParamInterface<int> {
   protected:
     StaleCopy() {
+        for (unsigned machine = 0; machine < cluster_.size(); ++machine) core(machine).least_paged = 2048;
         for (int i = 0; i < GetParam(); ++i) add_to_each_type(a_, fmt::format("old-element-number-{}", i));
     }
     const std::string old_ = "old-element-number-0";
