@@ -16,8 +16,8 @@
 namespace torc {
 namespace {
 
-/// The dot of a blind SET, if no value or collection was written after it.
-const Dot* blind_overwrite(const Cell& cell) {
+/// The marked expiry of a blind SET, if no value or collection was written after it.
+const ExpirySibling* blind_overwrite(const Cell& cell) {
     for (const ExpirySibling& mark : cell.expiries) {
         const auto is_later_value = [&](const Sibling& value) {
             return !value.nil && ranks_before(value.dot, mark.dot);
@@ -28,14 +28,14 @@ const Dot* blind_overwrite(const Cell& cell) {
         };
         if (marks_overwrite(mark.at_ms) && std::ranges::none_of(cell.siblings, is_later_value) &&
             std::ranges::none_of(cell.collections, is_later_collection) && !mutant("blind-set-concurrent"))
-            return &mark.dot;
+            return &mark;
     }
     return nullptr;
 }
 
 bool is_overwritten(const Cell& cell, const Total& total, const Sibling* value) {
-    const Dot* const overwrite = value == nullptr ? nullptr : blind_overwrite(cell);
-    return overwrite != nullptr && *overwrite == value->dot && total.dot.stamp < overwrite->stamp;
+    const ExpirySibling* const mark = value == nullptr ? nullptr : blind_overwrite(cell);
+    return mark != nullptr && mark->dot == value->dot && total.dot.stamp < mark->dot.stamp;
 }
 
 /// The latest state of the total that `value` or a delete beside it has seen; null when none has. A delete
@@ -87,11 +87,10 @@ struct LatestExpiries {
     int64_t provisional = kNoExpiry;  // kNoExpiry: there is none
 
     explicit LatestExpiries(const Cell& cell) {
-        const Dot* const overwrite = blind_overwrite(cell);
+        const ExpirySibling* const mark = blind_overwrite(cell);
         for (const ExpirySibling& expiry : cell.expiries)
-            if (overwrite == nullptr || ranks_before(expiry.dot, *overwrite)) count(expiry.at_ms);
-        for (const ExpirySibling& expiry : cell.expiries)
-            if (&expiry.dot == overwrite && !has_definite) count(expiry.at_ms);
+            if (mark == nullptr || ranks_before(expiry.dot, mark->dot)) count(expiry.at_ms);
+        if (mark != nullptr && !has_definite) count(mark->at_ms);
     }
     void count(int64_t stored_ms) {
         const int64_t at_ms = shown_expiry(stored_ms);
@@ -164,9 +163,9 @@ bool has_unseen(const Cell& cell, const Sibling* value) {
 }
 
 bool hides_totals(const Cell& cell) {
-    const Dot* const overwrite = cell.totals.empty() ? nullptr : blind_overwrite(cell);
-    const auto is_older = [&](const Total& total) { return total.dot.stamp < overwrite->stamp; };
-    return overwrite != nullptr && std::ranges::any_of(cell.totals, is_older);
+    const ExpirySibling* const mark = cell.totals.empty() ? nullptr : blind_overwrite(cell);
+    const auto is_older = [&](const Total& total) { return total.dot.stamp < mark->dot.stamp; };
+    return mark != nullptr && std::ranges::any_of(cell.totals, is_older);
 }
 
 const CollectionHead* shown_collection(const Cell& cell, std::span<const CollectionHead> heads) {

@@ -39,7 +39,8 @@ inline Rng places_drawn_by(const Dot& dot) {
 /// `before`: in their order. Elements that stay keep dot and place, new ones get `dot`. When there is no room
 /// between two places, all elements get new ones, and with them the dot.
 std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot);
-/// The same for a blind push, after which `now` is `before` with more elements at one end.
+/// Returns the list's atoms after a push without a majority. `now` must be `before` plus at least one element
+/// at the front or the back. The old elements keep their places, and of_blind_push() places the new ones.
 std::vector<Atom> place_blind_push(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
                                    bool in_front);
 

@@ -64,7 +64,7 @@ class Joiner {
             std::vector<Atom> state = after_changes(collect({}, 0, 0), {changes.begin(), elements});
             if (!choose_state(state)) return whole(collect(std::move(state), 1));
         }
-        Cell cell = decode_valid_cell(rest_);
+        Cell cell = merged_;
         cell.collections.emplace_back();
         if (!is_one_collection(cell) || atoms_.weight() <= limits_.min_weight) return whole(collect({}, 0));
         return {atoms_.head_of(std::move(cell)), dropped_};
@@ -92,7 +92,7 @@ class Joiner {
         AtomChoice choice(type(), limits_.max_siblings, merged_, std::move(all));
         PagedJoin joined{{}, dropped_ + choice.dropped};
         const std::string collection = std::move(choice).collection(type() != ValueType::list);
-        Cell cell = decode_valid_cell(rest_);
+        Cell cell = merged_;
         cell.collections.emplace_back(collection);
         std::ranges::sort(cell.collections);  // by their first byte, the type
         encode_cell(joined.cell, cell);
