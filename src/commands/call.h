@@ -12,7 +12,7 @@
 #include "commands/command.h"
 #include "commands/keyspace.h"
 #include "resp/reply.h"
-#include "types/common/blind_addition.h"
+#include "types/common/blind_write.h"
 
 namespace torc {
 
@@ -34,7 +34,7 @@ struct Call {
     int64_t expiry_now_ms = now_ms;
     int64_t max_entry_bytes = 512LL << 20;  // max-entry-size: commands/entry_limit.h
     /// Set if this command is a blind addition. It must then store its key even if nothing has changed.
-    BlindAddition* blind = nullptr;
+    BlindWrite* blind = nullptr;
 
     /// Replies with the error, for a function that then returns an empty optional.
     std::nullopt_t refuse(std::string_view error) const {

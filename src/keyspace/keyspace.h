@@ -25,7 +25,7 @@
 #include "keyspace/page_overlay.h"
 #include "keyspace/sibling_rules.h"
 #include "keyspace/watch.h"
-#include "types/common/blind_addition.h"
+#include "types/common/blind_write.h"
 
 namespace torc {
 
@@ -140,10 +140,10 @@ struct RunningCommand {
     std::string changes;  // what the command changed, as the replicas are told (bus_message.h)
     /// The same with patches in place of large cells; empty: there are none.
     std::string patched_changes;
-    /// Set from CellKeyspace::begin() to the next, if the command is such an addition.
-    std::optional<BlindAddition> blind;
-    /// Likewise, if it overwrites strings although no majority could be read.
-    bool overwrites_blindly = false;
+    /// Set from CellKeyspace::begin() to the next, if the command is such a write.
+    std::optional<BlindWrite> blind;
+    /// Likewise, by Keyspace::note_push_to_front().
+    bool pushes_to_front = false;
     /// The command runs on the leader of a consensus group, and its changes become an entry.
     bool is_linearizable = false;
     /// The command's result depends on something having expired, in `expiry_shard`.

@@ -515,7 +515,119 @@ TEST_P(StaleCopy, AWriteOnASideWithoutTheKeyReplacesOlderIncrementsAndExpiries) 
     }
 }
 
+// In the following tests the first replica goes on coordinating, and the small side has no copy.
+TEST_P(StaleCopy, LaterIncrementsCountOnTopOfAnOverwrite) {
+    const std::vector<std::string> increments = {"INCRBY {t}n 5", "HINCRBY {t}hash n 5",
+                                                 "HINCRBY {t}hash stored 5", "ZINCRBY {t}zset 5 n",
+                                                 "ZINCRBY {t}zset 5 stored"};
+    ASSERT_EQ(ask(connect(a_), {"HSET {t}hash stored 10", "ZADD {t}zset 10 stored"}), ":1\r\n:1\r\n");
+    for (int split_number = 0; split_number < 2; ++split_number) {
+        ask(connect(a_), increments);
+        split(others_);
+        while (!ask(others_[0], "SET {t}n 100").starts_with('+')) {
+        }
+        ASSERT_EQ(
+            ask(connect(others_[0]), {"HSET {t}hash n 100 stored 100", "ZADD {t}zset 100 n 100 stored"}),
+            ":2\r\n:2\r\n");
+        for (int i = 0; i < 2; ++i) ask(connect(a_), increments);
+        heal();
+        for (const char* const read : {"GET {t}n", "HGET {t}hash n", "HGET {t}hash stored",
+                                       "ZSCORE {t}zset n", "ZSCORE {t}zset stored"})
+            expect_everywhere(read, bulk("110"));
+        cluster_.run_for(5 * kS);
+    }
+}
+
+TEST_P(StaleCopy, PushesOfBothSidesKeepTheirOrder) {
+    split(others_);
+    cluster_.run_for(5 * kS);
+    const auto push = [this](unsigned machine, const std::string& front, const std::string& back) {
+        cluster_.run_for(10 * kMs);
+        ASSERT_THAT(ask(connect(machine), {"LPUSH {t}list " + front, "RPUSH {t}list " + back}),
+                    StartsWith(":"));
+    };
+    push(others_[0], "1", "1");
+    push(a_, old_, "2");
+    push(others_[0], "3", "3");
+    cluster_.net.heal();
+    push(a_, "4", "4");
+    settle();
+    expect_everywhere("LRANGE {t}list 0 3", "*4\r\n" + bulk("4") + bulk("3") + bulk(old_) + bulk("1"));
+    expect_everywhere("LRANGE {t}list -4 -1", "*4\r\n" + bulk("1") + bulk("2") + bulk("3") + bulk("4"));
+}
+
+TEST_P(StaleCopy, AnAdditionEndsWithAKeyThatIsThenWrittenAnew) {
+    for (const std::vector<unsigned>& side : {std::vector{c_, others_[0]}, others_}) {
+        split(side);
+        cluster_.run_for(5 * kS);
+        for (int i = 0; i < GetParam(); ++i)
+            add_to_each_type(side[0], fmt::format("early-element-number-{}", i));
+        expire_each_type(a_, "EXPIRE {t}_ 1");
+        cluster_.run_for(2 * kS);
+        for (int i = 0; i < GetParam(); ++i) add_to_each_type(a_, fmt::format("new-element-number-{}", i));
+        const std::string distinct = ask(a_, "PFCOUNT {t}hll");
+        expire_each_type(a_);
+        heal();
+        for (const char* const count :
+             {"HLEN {t}hash", "SCARD {t}set", "ZCARD {t}zset", "LLEN {t}list", "XLEN {t}stream"})
+            expect_everywhere(count, fmt::format(":{}\r\n", GetParam()));
+        expect_everywhere("PFCOUNT {t}hll", distinct);
+        expect_everywhere("BF.EXISTS {t}bloom early-element-number-0", ":0\r\n");
+        expect_expiry_of_each_type();
+        cluster_.run_for(5 * kS);
+    }
+}
+
+TEST_P(StaleCopy, OnlyTheAdditionsAfterAnExpiryOutliveIt) {
+    expire_each_type(a_, "EXPIRE {t}_ 20");
+    split(others_);
+    cluster_.run_for(5 * kS);
+    add_to_each_type(others_[0], "early");
+    cluster_.run_for(20 * kS);
+    add_to_each_type(others_[0], "late");
+    heal();
+    for (const char* const count :
+         {"HLEN {t}hash", "SCARD {t}set", "ZCARD {t}zset", "LLEN {t}list", "XLEN {t}stream"})
+        expect_everywhere(count, ":1\r\n");
+    expect_everywhere("SISMEMBER {t}set late", ":1\r\n");
+    expect_everywhere("BF.EXISTS {t}bloom late", ":1\r\n");
+    for (const std::string key : kAddedKeys) expect_everywhere("TTL {t}" + key, ":-1\r\n");
+}
+
+TEST_P(StaleCopy, AnAdditionBringsNoDeletedItemsBack) {
+    ASSERT_EQ(ask(connect(a_), {"BF.RESERVE {t}kept 0.001 5000", "BF.ADD {t}kept old"}), "+OK\r\n:1\r\n");
+    split_off_first_replica();
+    ASSERT_EQ(ask(b_, "DEL {t}hll {t}bloom"), ":2\r\n");
+    for (const std::string item : {"x", "y"}) add_to_each_type(a_, item);
+    ASSERT_EQ(ask(a_, "BF.MADD {t}kept old new"), "*2\r\n:0\r\n:1\r\n");
+    heal();
+    expect_everywhere("PFCOUNT {t}hll", ":2\r\n");
+    expect_everywhere("BF.MEXISTS {t}bloom x y " + old_, "*3\r\n:1\r\n:1\r\n:0\r\n");
+    expect_everywhere("BF.MADD {t}kept old new", "*2\r\n:0\r\n:0\r\n");
+    expect_everywhere("BF.INFO {t}kept CAPACITY", "*1\r\n:5000\r\n");
+}
+
 INSTANTIATE_TEST_SUITE_P(Backing, StaleCopy, testing::Values(1, 300));
+
+TEST_F(FiveBackers, AnAdditionToALargeFilterNeedsAMajority) {
+    ASSERT_EQ(ask(a_, "BF.RESERVE {t}bloom 0.01 2000000"), kOk);
+    split_off_first_replica();
+    EXPECT_THAT(ask(a_, "BF.ADD {t}bloom x"), StartsWith("-NOREPLICAS"));
+    EXPECT_EQ(ask(b_, "BF.ADD {t}bloom x"), ":1\r\n");
+}
+
+TEST_F(FiveBackers, OnlyTheLossOfTwoMembersCountsAsASplit) {
+    const auto sees_split = [this] { return core(b_).split_began.load() != 0; };
+    isolate(a_);
+    cluster_.run_for(10 * kS);
+    heal();
+    EXPECT_FALSE(sees_split());
+    split(others_);
+    cluster_.run_for(450 * kMs);
+    EXPECT_TRUE(sees_split());
+    heal();
+    EXPECT_TRUE(sees_split());
+}
 
 TEST_F(FiveBackers, AnAdditionOnASideWithoutTheKeyHidesNoOtherType) {
     ASSERT_EQ(ask(connect(a_), {"SET {t}string v", "INCR {t}counter", "HSET {t}hash f v",

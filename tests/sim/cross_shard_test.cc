@@ -400,6 +400,18 @@ TEST_P(LastingLock, TwoBriefFailuresOfAWaitingTransactionAreNoOutage) {
 
 INSTANTIATE_TEST_SUITE_P(Linearizable, LastingLock, testing::Values(true));
 
+using KilledCoordinator = CrossShard;
+
+TEST_P(KilledCoordinator, HoldsNoStepUntilItIsSuspected) {
+    ASSERT_EQ(ask(0, "RPUSH " + x_ + " job"), ":1\r\n");
+    cluster_.crash(2);
+    cluster_.run_for(20 * kMs);
+    EXPECT_EQ(ask(0, move_), bulk("job"));
+    EXPECT_EQ(core(0).topology()->peer(cluster_.machine(2).id)->liveness, Liveness::alive);
+}
+
+INSTANTIATE_TEST_SUITE_P(Linearizable, KilledCoordinator, testing::Values(true));
+
 class GrownRing : public LeaderClientsFixture {
   protected:
     GrownRing() : LeaderClientsFixture({.threads = 2, .directives = {"--cluster-coordinators", "one"}}, 4) {}

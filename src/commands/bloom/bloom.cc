@@ -31,7 +31,7 @@ std::optional<FoundBloom> create(Call& call, const BloomOptions& options) {
 
 std::optional<FoundBloom> find_or_create(Call& call, const BloomOptions& options) {
     const auto value = call.keys.look(call.args[1], Keyspace::kUsed | kInParts);
-    if (value) return open_united_bloom(call, *value);
+    if (value) return open_bloom_to_add(call, *value);
     if (options.creates) return create(call, options);
     return call.refuse(kNoSuchBloomFilter);
 }
@@ -48,7 +48,7 @@ bool add_item(Call& call, FoundBloom& found, std::string_view item) {
         return false;
     }
     found.is_changed |= added == Added::added;
-    call.reply.boolean(added == Added::added);
+    call.reply.boolean(added == Added::added && !(found.whole && found.whole->contains(item)));
     return true;
 }
 

@@ -27,6 +27,13 @@ void page_bloom_if_large(Call& call, BloomFilter& filter, uint64_t value_bytes) 
     if (PageSet* const pages = pages_of_value(call.keys, call.args[1], {})) filter.move_to_pages(*pages);
 }
 
+/// A union combines this layer with its original, and so keeps the filter's shape.
+BloomShape empty_last_layer(BloomShape shape) {
+    shape.layers.erase(shape.layers.begin(), shape.layers.end() - 1);
+    shape.layers[0].items = 0;
+    return shape;
+}
+
 }  // namespace
 
 std::optional<BloomFilter> open_bloom(Call& call, const Value& value) {
@@ -44,6 +51,19 @@ std::optional<FoundBloom> open_united_bloom(Call& call, const Value& value) {
     if (auto united = unite_bloom_parts(*filter, max_bloom_bytes(call)))
         return FoundBloom{*std::move(united), value.expire_at_ms, true};
     return call.refuse(kMalformedBloomFilter);
+}
+
+std::optional<FoundBloom> open_bloom_to_add(Call& call, const Value& value) {
+    const auto additions =
+        call.blind != nullptr ? call.keys.open_blind_additions(call.args[1]) : std::nullopt;
+    if (!additions) return open_united_bloom(call, value);
+    auto whole = open_bloom(call, value);
+    if (!whole) return std::nullopt;
+    auto found = additions->empty()
+                     ? create_bloom(call, empty_last_layer(whole->shape()))
+                     : open_united_bloom(call, {ValueType::bloom, *additions, value.expire_at_ms});
+    if (found) found->whole = std::move(whole);
+    return found;
 }
 
 std::optional<FoundBloom> find_bloom(Call& call) {

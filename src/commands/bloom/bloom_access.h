@@ -18,12 +18,16 @@ struct FoundBloom {
     BloomFilter filter;
     int64_t expire_at_ms = kNoExpiry;
     bool is_changed = false;
+    /// Set if `filter` has only the blind additions to this one (Keyspace::open_blind_additions()).
+    std::optional<BloomFilter> whole = std::nullopt;
 };
 
 /// The filter as it is stored, which may have several parts.
 std::optional<BloomFilter> open_bloom(Call& call, const Value& value);
 /// The filter in one part. If it had several, it counts as changed.
 std::optional<FoundBloom> open_united_bloom(Call& call, const Value& value);
+/// As open_united_bloom(), for a command that adds items.
+std::optional<FoundBloom> open_bloom_to_add(Call& call, const Value& value);
 /// As open_united_bloom(), for a command that reads the filter and fails without it.
 std::optional<FoundBloom> find_bloom(Call& call);
 

@@ -61,26 +61,37 @@ void replicate_registers(ReplicaFeed& feed) {
     replicate_values(feed);
 }
 
-void pfadd(Call& call) {
-    const std::string_view key = call.args[1];
-    const auto value = find_hyperloglog(call, key, Keyspace::kUsed);
-    if (!value) return;
+/// Returns the registers with PFADD's elements, or "" if those change none. Empty `registers` stand for a new
+/// value. Returns nothing after replying with an error.
+std::optional<std::string> with_elements(Call& call, std::string_view registers) {
     // Most elements change no register, so the value is copied only at the first change.
-    std::string changed = value->exists ? std::string() : hll::empty();
+    std::string changed = registers.empty() ? hll::empty() : std::string();
     size_t max_bytes = 0;
     for (const std::string_view element : call.args.subspan(2)) {
         const hll::Mark mark = hll::mark_of(element);
-        const auto present = hll::register_at(changed.empty() ? value->bytes : changed, mark.index);
-        if (!present) return call.reply.error(kBroken);
+        const auto present = hll::register_at(changed.empty() ? registers : changed, mark.index);
+        if (!present) return call.refuse(kBroken);
         if (*present >= mark.value) continue;
-        if (changed.empty()) changed = value->bytes;
+        if (changed.empty()) changed = registers;
         if (max_bytes == 0) max_bytes = sparse_max_bytes(call);
         hll::raise(changed, mark, max_bytes);
     }
-    if (!entry_fits(call, changed.size(), value->bytes.size())) return;
-    const bool has_changed = !changed.empty();
-    if (!has_changed && call.blind != nullptr) changed = value->bytes;
-    if (!changed.empty()) store_registers(call, key, *value, changed);
+    return changed;
+}
+
+void pfadd(Call& call) {
+    const std::string_view key = call.args[1];
+    const auto value = find_hyperloglog(call, key, Keyspace::kUsed);
+    auto changed = value ? with_elements(call, value->bytes) : std::nullopt;
+    if (!changed || !entry_fits(call, changed->size(), value->bytes.size())) return;
+    const bool has_changed = !changed->empty();
+    if (call.blind != nullptr && value->exists) {
+        const std::string_view base = call.keys.open_blind_additions(key).value_or(value->bytes);
+        changed = with_elements(call, base);
+        if (!changed) return;
+        if (changed->empty()) changed = base;
+    }
+    if (!changed->empty()) store_registers(call, key, *value, *changed);
     call.reply.integer(has_changed);
 }
 

@@ -22,7 +22,7 @@ void push(Call& call, ListEnd end, bool only_if_there) {
     if (only_if_there && !found->exists) return call.reply.integer(0);
     for (const std::string_view element : call.args.subspan(2))
         end == ListEnd::left ? found->list.push_front(element) : found->list.push_back(element);
-    if (call.blind != nullptr) call.blind->in_front = end == ListEnd::left;
+    if (end == ListEnd::left) call.keys.note_push_to_front();
     store_list(call, key, *found, true);
     call.reply.integer(static_cast<int64_t>(found->list.size()));
 }

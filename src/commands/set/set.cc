@@ -18,7 +18,7 @@ namespace {
 namespace set_cc {
 
 /// A set in pages records only the members that change.
-void write_again(BlindAddition& addition, SetValue& set, Args members, const SetLimits& limits) {
+void write_again(BlindWrite& addition, SetValue& set, Args members, const SetLimits& limits) {
     addition.elements.assign(members.begin(), members.end());
     for (const std::string_view member : members)
         if (set.is_paged() && set.erase(member)) set.add(member, limits);

@@ -85,7 +85,7 @@ AddCounts add_together(ZsetValue& value, const AddOptions& options, std::span<co
 }
 
 /// A sorted set in pages records only the members that change.
-void write_again(BlindAddition& addition, ZsetValue& value, std::span<const ZsetElement> added) {
+void write_again(BlindWrite& addition, ZsetValue& value, std::span<const ZsetElement> added) {
     for (const ZsetElement& element : added) {
         addition.elements.push_back(element.member);
         if (value.is_paged() && value.erase(element.member)) add_one_by_one(value, {}, {&element, 1});

@@ -93,6 +93,8 @@ bool Backing::choose_mode(const RingTable& ring, int64_t now_ms) {
     } else {
         cluster_.promises.turn_off();
         forgot_promises_ms_ = now_ms;
+        split_ = SplitWatch(now_ms);
+        cluster_.split_began.store(0, std::memory_order_relaxed);
     }
     inputs_ = {};
     view_ = {};
@@ -122,6 +124,7 @@ void Backing::on_message(NodeId from, std::string_view payload, int64_t now_ms) 
         off_until_ms_ = now_ms + kOlderMemberMs;
     const Peer* const peer = topology->peer(from);
     if (!cluster_.promises.is_on() || peer == nullptr) return;
+    split_.on_message(from, now_ms);
     if (kind == BackingFrame::request) {
         const auto request = decode_backing_request(reader);
         if (request && request->actor == peer->actor) cluster_.promises.on_request(from, *request);
@@ -144,6 +147,10 @@ void Backing::advance(int64_t now_ms) {
     refresh_view(*topology, now_ms);
     ask(coordinated() | still_leaving(*topology, now_ms), is_due, now_ms);
     answer(*topology, now_ms);
+    if (is_due)
+        cluster_.split_began.store(
+            split_.on_tick(*topology, cluster_.self, cluster_.stamps.last() + 1, now_ms),
+            std::memory_order_relaxed);
 }
 
 // ---- as a coordinator

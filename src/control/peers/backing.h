@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "control/peers/control_links.h"
+#include "control/peers/split_watch.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
 namespace torc {
@@ -20,7 +21,7 @@ class Backing {
     static constexpr uint16_t kSince = 11;  // bus version
 
     Backing(ClusterCore& cluster, const ControlLinks& links, int64_t started_ms)
-        : cluster_(cluster), links_(links), forgot_promises_ms_(started_ms) {}
+        : cluster_(cluster), links_(links), forgot_promises_ms_(started_ms), split_(started_ms) {}
 
     /// Call it before a topology with this ring is published. Returns true if backing is on.
     bool choose_mode(const RingTable& ring, int64_t now_ms);
@@ -61,6 +62,7 @@ class Backing {
     ClusterCore& cluster_;
     const ControlLinks& links_;
     int64_t forgot_promises_ms_;  // at the start, or when backing was turned off
+    SplitWatch split_;
     Inputs inputs_;
     BackingView view_;
     std::deque<Leaving> leaving_;

@@ -21,6 +21,7 @@
 #include "keyspace/cluster_state/shard_plan.h"
 #include "keyspace/key_refused.h"
 #include "keyspace/stored_pages.h"
+#include "repl/cell/blind_values.h"
 #include "repl/cell/cell_patch.h"
 #include "repl/cell/cell_trim.h"
 #include "repl/cell/paged_string.h"
@@ -73,7 +74,7 @@ void CellKeyspace::begin() {
     wants_pages_ = false;
     opened_in_use_ = 0;
     run_.blind.reset();
-    run_.overwrites_blindly = false;
+    run_.pushes_to_front = false;
 }
 
 void CellKeyspace::finish() {
@@ -151,8 +152,15 @@ WriteStamp CellKeyspace::stamp(std::string_view old) {
     // A floor is older than the horizon, unless clocks were set back: what is born below it has ended.
     if (const Stamp floor = floor_of(old); __builtin_expect(floor != 0, 0))
         cluster.stamps.observe(floor, stamp_ms(floor) + 1);
-    return {cluster.actor, cluster.stamps.next(run_.now_ms), run_.blind ? &*run_.blind : nullptr,
-            run_.overwrites_blindly};
+    return {.actor = cluster.actor,
+            .stamp = cluster.stamps.next(run_.now_ms),
+            .blind = run_.blind ? &*run_.blind : nullptr,
+            .split_began = split_began(),
+            .pushes_to_front = run_.pushes_to_front};
+}
+
+Stamp CellKeyspace::split_began() const {
+    return run_.is_linearizable ? 0 : run_.cells->cluster().split_began.load(std::memory_order_relaxed);
 }
 
 std::string_view CellKeyspace::bytes_of(const KeyRef& key) {
@@ -312,17 +320,24 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
                              int64_t expire_at_ms, std::optional<std::string_view> incremented) {
     const KeyRef at = ref(key);
     if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, incremented.has_value());
+    if (__builtin_expect(split_began() != 0, 0)) delete_if_expired(at);  // which marks the key's end
+    const bool keeps_values = run_.blind && run_.blind->keeps_values;
     const std::string_view old = bytes_of(at);
     const bool overwrites = !old.empty();
     const CellView before = overwrites ? CellView::of_valid(old) : CellView();
     const bool ends_stream = overwrites && before.exists() && before.type() == ValueType::stream;
     ClusterCore& cluster = run_.cells->cluster();
-    if (before.siblings() > 1) ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
+    if (before.siblings() > 1 && !keeps_values)
+        ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
     const bool wants_edit = old.size() >= cluster.least_patched / kEditedFraction && old.size() <= kMostEdited;
     edit_.clear();
     const WriteStamp next = stamp(old);
     if (is_sibling_type(type))
-        write_value(out_, run_.is_linearizable ? std::string_view() : old, next, bytes, expire_at_ms, type);
+        write_value(out_,
+                    run_.is_linearizable ? std::string_view()
+                    : keeps_values       ? whole_of(at)
+                                         : old,
+                    next, bytes, expire_at_ms, type);
     else
         write_record(out_, without_pages(old), next, type, bytes, expire_at_ms, incremented,
                      wants_edit ? &edit_ : nullptr);
@@ -339,14 +354,30 @@ std::span<char> CellKeyspace::edit(std::string_view key) {
     return edits_.back().bytes;
 }
 
-std::string_view CellKeyspace::countable(const KeyRef& key) {
+void CellKeyspace::delete_if_expired(const KeyRef& key) {
     const std::string_view old = bytes_of(key);
-    if (old.empty() || !hidden(*CellView::parse(old))) return whole_of(key);
+    if (old.empty() || !hidden(*CellView::parse(old))) return;
     if (const CellView view = CellView::of_valid(old); view.exists()) note_expired_cell(key.bytes, view);
     write_delete(out_, old, stamp(old), true);
     replace(key, out_);
     changed(key);
-    return bytes_of(key);
+}
+
+std::string_view CellKeyspace::countable(const KeyRef& key) {
+    delete_if_expired(key);
+    return whole_of(key);
+}
+
+/// Where a key keeps only one value, a merge would drop the older HyperLogLog. Filters always stay.
+std::optional<std::string_view> CellKeyspace::open_blind_additions(std::string_view key) {
+    const KeyRef at = ref(key);
+    const bool may_have_two =
+        run_.siblings.most(key) > 1 || CellView::of_valid(bytes_of(at)).type() == ValueType::bloom;
+    if (!may_have_two || !has_ordinary_value(decode_valid_cell(bytes_of(at))) ||
+        mutant("deleted-items-return"))
+        return std::nullopt;
+    run_.blind->keeps_values = true;
+    return shown_.emplace_back(united_blind_values(decode_valid_cell(whole_of(at))));
 }
 
 void CellKeyspace::add(std::string_view key, int64_t amount, std::string_view result, int64_t expire_at_ms) {
@@ -805,7 +836,9 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     head.keep_digest();
     OpenedCell& opened = open(key, page_owner(ValueType::list, record)->collection);
     if (increments) opened.mark_increment();
-    const CellView next = opened.write(out_, patch_, head, stamp(head.bytes()), record, expire_at_ms);
+    WriteStamp write = stamp(head.bytes());
+    write.increments = increments;
+    const CellView next = opened.write(out_, patch_, head, write, record, expire_at_ms);
     store_head(key, opened.pages().all, head, next);
     run_.cells->note_delta(key, patch_);
 

@@ -63,6 +63,8 @@ class CellKeyspace final : public StoreKeyspace {
     void add_decimal(std::string_view key, long double amount, std::string_view result,
                      int64_t expire_at_ms) override;
     Siblings siblings(std::string_view key) override;
+    std::optional<std::string_view> open_blind_additions(std::string_view key) override;
+    void note_push_to_front() override { run_.pushes_to_front = true; }
     bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
                          int64_t expire_at_ms) override;
     bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
@@ -142,6 +144,8 @@ class CellKeyspace final : public StoreKeyspace {
     ClusterDatabase& other_database(DbId db);
     /// The cell that an increment goes on from: an expired one is deleted first.
     std::string_view countable(const KeyRef& key);
+    void delete_if_expired(const KeyRef& key);
+    Stamp split_began() const;
     /// What the command sees of the key: nothing when it's absent, deleted or expired.
     std::optional<Value> visible(const KeyRef& key);
     std::string_view bytes_of(const KeyRef& key);  // of its cell; empty: none

@@ -102,6 +102,14 @@ uint64_t ClusterDatabase::memory_usage(std::string_view key) {
     return cells_.memory_usage(name_of(key).view());
 }
 
+std::optional<std::string_view> ClusterDatabase::open_blind_additions(std::string_view key) {
+    return cells_.open_blind_additions(name_of(key).view());
+}
+
+void ClusterDatabase::note_push_to_front() {
+    cells_.note_push_to_front();
+}
+
 Siblings ClusterDatabase::siblings(std::string_view key) {
     return cells_.siblings(name_of(key).view());
 }

@@ -211,6 +211,8 @@ class ClusterCore {
     ReadLeases leases;
     BackingPromises promises{self, actor};
     BackingAnswers backers{self, actor};
+    /// Set by control/peers/split_watch.h. It is 0 without backing.
+    std::atomic<Stamp> split_began{0};
     DoubtedNodes doubted;
     LoopActivity loops;
     ScriptKills script_kills;

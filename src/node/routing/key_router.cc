@@ -131,7 +131,7 @@ inline Routed KeyRouter::route_write_here(const RouteInput& in, ShardId shard, C
         !lacks_handoff(in))
         return Routed::here;
     if (need == Need::wait) return hold_write(in, shard, use, copies);
-    attempt.adds_blindly = need == Need::live_read && !in.client.cluster.command.met_expired_key &&
+    attempt.adds_blindly = need == Need::live_read && !in.client.cluster.command.needs_majority &&
                            CommandRules::blindness(in) == Blindness::adds && !mutant("expired-key-emptied");
     attempt.overwrites_blindly = need == Need::live_read && !is_any_write_blind(peers_, in, replicas, level);
     // A write must find every earlier write that a majority has acknowledged.
@@ -147,7 +147,7 @@ inline Routed KeyRouter::route_write_here(const RouteInput& in, ShardId shard, C
 inline Use KeyRouter::use_of_write(const RouteInput& in, const ShardPlan& replicas, Consistency level) const {
     if (is_any_write_blind(peers_, in, replicas, level) || mutant("every-write-blind"))
         return Use::blind_write;
-    if (CommandRules::blindness(in) == Blindness::none || in.client.cluster.command.met_expired_key)
+    if (CommandRules::blindness(in) == Blindness::none || in.client.cluster.command.needs_majority)
         return Use::write;
     // Without fallback replicas, a blind write needs a majority like any other.
     return !peers_.levels.sloppy(in.client) && peers_.own_copy.uses_backing() ? Use::write : Use::blind_write;

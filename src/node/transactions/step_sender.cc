@@ -39,8 +39,10 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
         request.write = (command.flags & kWrite) != 0;
         request.gives_up_on_suspect = step.is_linearizable || step.kind != StepKind::apply;
         request.read_level = request.write_level = static_cast<uint8_t>(level_);
+        const NodeId target = remote_target_of(step);
+        if (step.is_linearizable && target == 0) request.node = sender_.peers_.cluster.self;
         if (step.kind == StepKind::apply && !step.keys.empty()) {
-            use_clients_session(request);
+            use_clients_session(request, target);
             if (step.moves_keys && step.shard != step.primary)
                 on_reply = sender_.after_sync(step.shard, std::move(on_reply));
         }
@@ -58,12 +60,19 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
     int64_t now_ms() const override { return sender_.peers_.clock.now_ms(); }
 
   private:
-    void use_clients_session(ForwardedRequest& request) const {
+    /// Returns 0 for this node. It can pass a linearizable step to the group's leader itself, which needn't
+    /// wait until gossip suspects a dead coordinator.
+    NodeId remote_target_of(const ShardStep& step) const {
+        PeerLayer& peers = sender_.peers_;
+        const NodeId coordinator = remote_coordinator_of(peers.plans.plan(step.shard));
+        return step.is_linearizable && peers.links.dialled(coordinator) == nullptr ? 0 : coordinator;
+    }
+
+    void use_clients_session(ForwardedRequest& request, NodeId target) const {
         ClientCore* const client = client_ != nullptr ? client_->client() : nullptr;
         if (client == nullptr) return;
         request.session = client->state->id;
         ClusterClient& state = client->cluster;
-        const NodeId target = remote_coordinator_of(sender_.peers_.plans.plan(request.shard));
         if (target == 0) {
             if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
             request.writes = state.writes;

@@ -46,19 +46,9 @@
 #include "base/types.h"
 #include "repl/versions/dot.h"
 #include "repl/versions/provisional_expiry.h"
-#include "types/common/blind_addition.h"
+#include "repl/versions/write_stamp.h"
 
 namespace torc {
-
-/// Who writes, and when. The stamp is above every stamp this actor used before.
-struct WriteStamp {
-    ActorId actor = 0;
-    Stamp stamp = 0;
-    /// If set, the key's expiry stays as it is, and a provisional one is stored beside it.
-    const BlindAddition* blind = nullptr;
-    /// For write_value(): the value also replaces older increments and expiries that this copy lacks.
-    bool overwrites_blindly = false;
-};
 
 struct CollectedCell;
 

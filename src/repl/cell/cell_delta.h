@@ -2,7 +2,8 @@
 // version, and applies only to that. So a context never covers a write whose predecessors are missing (the
 // causal delta-merging condition of Almeida, Shoker and Baquero 2018).
 //
-//   [0x50][dot 24][digest before 8][digest after 8][varint: the key's expiry plus one][changes]
+//   [0x50, or 0x51 during a split][dot 24][digest before 8][digest after 8][varint: the key's expiry plus
+//   one][changes]
 //
 // A change is its kind and then, with texts as a varint length and bytes:
 //
@@ -34,10 +35,10 @@
 
 namespace torc {
 
-/// The first byte of a delta. No cell begins with it.
-inline constexpr uint8_t kDeltaForm = 0x50;
+/// The first byte of a delta, and its flag. No cell begins with them.
+inline constexpr uint8_t kDeltaForm = 0x50, kDeltaInSplit = 0x01;
 inline bool is_delta(std::string_view cell) {
-    return !cell.empty() && static_cast<uint8_t>(cell.front()) == kDeltaForm;
+    return !cell.empty() && (static_cast<uint8_t>(cell.front()) & ~kDeltaInSplit) == kDeltaForm;
 }
 
 struct CellDelta {
@@ -45,6 +46,7 @@ struct CellDelta {
     uint64_t digest_before = 0, digest_after = 0;
     int64_t expire_at_ms = kNoExpiry;
     std::string_view changes;
+    bool is_in_split = false;  // see WriteStamp::split_began; needs bus version 11
 };
 /// Returns nothing if the header is malformed. The changes aren't checked.
 std::optional<CellDelta> read_delta(std::string_view bytes);

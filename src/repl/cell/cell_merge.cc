@@ -96,9 +96,13 @@ bool has_seen_all(const Cell& cell, const Cell& other) {
 void merge_collections(Cell& result, const Cell& local, const Cell& incoming, size_t most, size_t* dropped,
                        Difference& difference, std::vector<std::string>& bytes) {
     const auto of_type = [](const Cell& cell, char type) { return collection_of_type(cell, static_cast<ValueType>(type)); };
+    const auto ends = [&](const Cell& side, const Dot& dot) {
+        return covers(side, dot) || is_expired_addition(result, dot);
+    };
     for (char type = static_cast<char>(ValueType::list); type <= static_cast<char>(ValueType::stream); ++type) {
-        const CollectionSide mine{of_type(local, type), [&](const Dot& dot) { return covers(local, dot); }};
-        const CollectionSide theirs{of_type(incoming, type), [&](const Dot& dot) { return covers(incoming, dot); }};
+        const CollectionSide mine{of_type(local, type), [&](const Dot& dot) { return ends(local, dot); }};
+        const CollectionSide theirs{of_type(incoming, type),
+                                    [&](const Dot& dot) { return ends(incoming, dot); }};
         if (mine.collection.empty() && theirs.collection.empty()) continue;
         JoinedCollection joined = join_collections(mine, theirs, result, most, dropped);
         difference.from_local |= joined.differs_from_local;
@@ -106,6 +110,14 @@ void merge_collections(Cell& result, const Cell& local, const Cell& incoming, si
         if (!joined.bytes.empty()) bytes.push_back(std::move(joined.bytes));
     }
     result.collections.assign(bytes.begin(), bytes.end());
+}
+
+/// Returns true if there were any.
+bool drop_expired_additions(Cell& cell) {
+    const size_t before = cell.siblings.size();
+    erase_from(cell.siblings,
+               [&cell](const Sibling& value) { return !value.nil && is_expired_addition(cell, value.dot); });
+    return cell.siblings.size() != before;
 }
 
 Merged take(std::string& out, std::string_view incoming, bool own) {
@@ -180,6 +192,7 @@ bool succeeds_across_deletion(std::string_view local, std::string_view incoming)
     const Cell& kept = !difference.from_local ? local : !difference.from_incoming ? incoming : result;
     TORC_CHECK(covers_context(kept, local) && covers_context(kept, incoming));  // Invariant 5
     TORC_CHECK(accounts_for(kept, local, incoming) && accounts_for(kept, incoming, local));  // Invariant 17
+    if (drop_expired_additions(result)) difference = {true, true};
     if (const size_t gone = drop_lowest_values(result, max_siblings); gone != 0) {
         difference = {true, true};
         if (dropped != nullptr) *dropped += gone;

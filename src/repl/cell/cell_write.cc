@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "base/scratch.h"
+#include "repl/cell/blind_values.h"
 #include "repl/cell/cell.h"
 #include "repl/cell/cell_edit.h"
 #include "repl/cell/paged_string.h"
@@ -13,6 +15,7 @@
 #include "repl/collection/collected_cell.h"
 #include "repl/collection/collection.h"
 #include "repl/collection/collection_edit.h"
+#include "repl/collection/collection_parts.h"
 #include "repl/collection/single_edit.h"
 #include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
@@ -21,19 +24,24 @@
 namespace torc {
 
 int64_t stored_expiry(int64_t at_ms, const WriteStamp& stamp) {
-    if (stamp.blind != nullptr) return provisional_expiry(stamp.blind->at_ms);
+    if (stamp.adds_blindly()) return provisional_expiry(stamp.blind->at_ms);
     if (at_ms == kNoExpiry) return kNoExpiry;
-    if (is_provisional(at_ms) || marks_overwrite(at_ms)) return kFirstProvisionalMs - 1;
+    if (shown_expiry(at_ms) != at_ms) return kFirstProvisionalMs - 1;
     return std::clamp<int64_t>(at_ms, 0, INT64_MAX - 1);
 }
 
+void forget_end_of_key(Cell& cell) {
+    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return marks_end(expiry.at_ms); });
+}
+
 Dot issue_dot(Cell& cell, WriteStamp stamp) {
+    if (stamp.split_began == 0) forget_end_of_key(cell);
     Dot* present = nullptr;
     if (cell.own) {
         // Sorted by birth, so the last one is the actor's present one. An entry that claims later stamps than
         // ours isn't ours, whoever sent it.
         for (Dot& entry : cell.context) {
-            if (entry.actor == stamp.actor && entry.stamp < stamp.stamp) present = &entry;
+            if (stamp.continues(entry)) present = &entry;
         }
     }
     cell.own = true;
@@ -59,6 +67,10 @@ void insert_expiry(Cell& cell, ExpirySibling expiry) {
     cell.expiries.insert(at, expiry);
 }
 
+void clear_expiries(Cell& cell) {
+    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return !marks_end(expiry.at_ms); });
+}
+
 /// What increments there were, a deletion keeps having seen.
 void forget_strings(Cell& cell, const Dot& dot) {
     cell.siblings.clear();
@@ -75,13 +87,14 @@ std::string_view shown_of_type(const Cell& cell, ValueType type) {
     return cell.collections[static_cast<size_t>(shown - heads.data())];
 }
 
-/// Removes all expiries but those that keep a value or collection behind another, or hide totals.
+/// Removes all expiries but those that keep a value or collection behind another, or hide totals, and
+/// the mark of the key's last end.
 void keep_expiries_that_rank(Cell& cell) {
     const bool has_rivals = cell.siblings.size() + cell.collections.size() + cell.totals.size() > 1;
     decltype(cell.expiries) kept;
     for (const ExpirySibling& expiry : cell.expiries)
         if ((has_rivals && is_provisional(expiry.at_ms) && ranks_last(cell, expiry.dot)) ||
-            (marks_overwrite(expiry.at_ms) && hides_totals(cell)))
+            (marks_overwrite(expiry.at_ms) && hides_totals(cell)) || marks_end(expiry.at_ms))
             kept.push_back(expiry);
     cell.expiries = std::move(kept);
 }
@@ -104,10 +117,12 @@ bool may_continue(const PlainCell& old, WriteStamp stamp) {
 }
 
 bool add(std::string& out, std::string_view old, WriteStamp stamp, const Decimal& amount) {
+    stamp.increments = true;
     Cell cell = decode_valid_cell(old);
     if (hides_totals(cell)) return false;
     // An expiry that a race left on a deleted key isn't this new key's.
-    if (winning_value(cell) == nullptr && !has_unseen(cell, nullptr) && cell.collections.empty()) cell.expiries.clear();
+    if (winning_value(cell) == nullptr && !has_unseen(cell, nullptr) && cell.collections.empty())
+        clear_expiries(cell);
     const Dot dot = issue_dot(cell, stamp);
     const auto at = std::ranges::lower_bound(cell.totals, dot, entry_before, &Total::dot);
     if (at == cell.totals.end() || !same_entry(at->dot, dot)) {
@@ -125,8 +140,7 @@ bool add(std::string& out, std::string_view old, WriteStamp stamp, const Decimal
 bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
                 std::string_view record, int64_t at_ms, const Incremented& incremented, std::string* edit) {
     const auto cell = read_valid_collected(old);
-    const auto entry =
-        cell && cell->type == type ? continued_entry(*cell, stamp.actor, stamp.stamp) : std::nullopt;
+    const auto entry = cell && cell->type == type ? continued_entry(*cell, stamp) : std::nullopt;
     if (!entry) return false;
     const NextWrite write{*entry, stamp.stamp, at_ms};
     const SingleChange change(type, cell->record, record, SingleChange::Source::own);
@@ -147,13 +161,14 @@ bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueT
 }  // namespace
 
 void replace_expiries(Cell& cell, const ExpirySibling& expiry) {
-    is_provisional(expiry.at_ms) ? erase_provisional_expiries(cell) : cell.expiries.clear();
+    is_provisional(expiry.at_ms) ? erase_provisional_expiries(cell) : clear_expiries(cell);
     insert_expiry(cell, expiry);
 }
 
 void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms) {
     forget_strings(cell, dot);
-    if (is_provisional(expire_at_ms) || cell.expiries.empty() || effective_expiry(cell) != expire_at_ms)
+    const bool has_none = std::ranges::all_of(cell.expiries, marks_end, &ExpirySibling::at_ms);
+    if (is_provisional(expire_at_ms) || has_none || effective_expiry(cell) != expire_at_ms)
         return replace_expiries(cell, {dot, expire_at_ms});
     erase_provisional_expiries(cell);
 }
@@ -161,7 +176,7 @@ void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms) 
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
                  int64_t expire_at_ms, ValueType type) {
     int64_t at_ms = stored_expiry(expire_at_ms, stamp);
-    if (stamp.overwrites_blindly) at_ms = expiry_of_overwrite(at_ms);
+    if (stamp.blind != nullptr && !stamp.blind->adds) at_ms = expiry_of_overwrite(at_ms);
     const bool is_string = type == ValueType::string;
     PlainCell plain{.own = true,
                     .dot = {stamp.actor, stamp.stamp, stamp.stamp},
@@ -169,17 +184,19 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
                     .expire_at_ms = at_ms,
                     .value = value};
     if (is_string && old.empty()) return write_plain(out, plain);
-    const bool stays_plain = is_string && stamp.blind == nullptr;
+    const bool stays_plain = is_string && !stamp.adds_blindly();
     if (const auto present = read_plain(old); stays_plain && present && may_continue(*present, stamp)) {
         plain.dot.birth = present->dot.birth;
         return write_plain(out, plain);
     }
     Cell cell = decode_valid_cell(old);
-    if (winning_value(cell) == nullptr) cell.expiries.clear();  // they were those of a deleted key
+    if (winning_value(cell) == nullptr) clear_expiries(cell);  // they were those of a deleted key
     const Dot dot = issue_dot(cell, stamp);
-    cell.siblings.clear();
+    const bool keeps_values = stamp.adds_blindly() && stamp.blind->keeps_values;
+    erase_from(cell.siblings,
+               [&](const Sibling& other) { return !keeps_values || is_blind_value(cell, other); });
     cell.collections.clear();
-    cell.siblings.push_back({dot, false, value, {cell.totals.begin(), cell.totals.end()}, type});
+    insert_sibling(cell, {dot, false, value, {cell.totals.begin(), cell.totals.end()}, type});
     replace_expiries(cell, {dot, at_ms});
     encode_cell(out, cell);
 }
@@ -191,17 +208,19 @@ void write_record(std::string& out, std::string_view old, WriteStamp stamp, Valu
     // The cell alone tells the key's expiry.
     std::string without_expiry;
     if (type == ValueType::hash && hash_end(record)) record = without_expiry = with_key_expiry(record, kNoExpiry);
-    if (stamp.blind == nullptr && write_next(out, old, stamp, type, record, at_ms, incremented, edit)) return;
+    stamp.increments = incremented.has_value();
+    const bool is_whole = needs_whole_collection(type, stamp);
+    if (!is_whole && write_next(out, old, stamp, type, record, at_ms, incremented, edit)) return;
     Cell cell = decode_valid_cell(old);
     const std::string_view before = shown_of_type(cell, type);
     const Dot dot = issue_dot(cell, stamp);
     std::string collection;
-    if (stamp.blind != nullptr)
-        write_blind_addition(collection, before, type, record, dot, *stamp.blind);
+    if (is_whole)
+        write_whole_collection(collection, before, type, record, dot, incremented, stamp);
     else
         write_collection(collection, before, type, record, dot, incremented);
     cell.collections = {collection};
-    if (before.empty()) cell.expiries.clear();
+    if (before.empty()) clear_expiries(cell);
     cover_all_but_collection(cell, dot, at_ms);
     encode_cell(out, cell);
 }
@@ -222,7 +241,13 @@ bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,
 void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool has_expired) {
     Cell cell = decode_valid_cell(old);
     const Dot dot = issue_dot(cell, stamp);
-    if (!has_expired || !takes_additions(cell)) cell.expiries.clear();
+    if (!has_expired || !takes_additions(cell)) {
+        clear_expiries(cell);
+    } else if (const int64_t at_ms = shown_expiry(effective_expiry(cell));
+               stamp.split_began != 0 && at_ms != kNoExpiry && !mutant("end-of-key-unmarked")) {
+        forget_end_of_key(cell);
+        insert_expiry(cell, {dot, mark_of_end(at_ms)});
+    }
     cell.collections.clear();
     forget_strings(cell, dot);
     encode_cell(out, cell);

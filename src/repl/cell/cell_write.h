@@ -13,10 +13,13 @@ namespace torc {
 /// Clamps an expiry to the ranges that a cell can store. Times before 1970 have passed anyway.
 int64_t stored_expiry(int64_t at_ms, const WriteStamp& stamp);
 
-/// Extends the cell's context by a new dot.
+/// Extends the cell's context by a new dot. Outside a split it also calls forget_end_of_key().
 Dot issue_dot(Cell& cell, WriteStamp stamp);
 
-/// Replaces the cell's expiries. A provisional expiry replaces only provisional ones.
+/// Removes the mark of when the key last expired (provisional_expiry.h).
+void forget_end_of_key(Cell& cell);
+
+/// Replaces the cell's expiries, except that mark. A provisional expiry replaces only provisional ones.
 void replace_expiries(Cell& cell, const ExpirySibling& expiry);
 
 /// Applies a collection's write to the rest of the cell: it removes strings, and sets the expiry if that

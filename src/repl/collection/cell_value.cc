@@ -93,6 +93,7 @@ struct LatestExpiries {
         if (mark != nullptr && !has_definite) count(mark->at_ms);
     }
     void count(int64_t stored_ms) {
+        if (marks_end(stored_ms)) return;
         const int64_t at_ms = shown_expiry(stored_ms);
         if (is_provisional(stored_ms))
             provisional = std::max(provisional, stored_ms);
@@ -140,6 +141,23 @@ bool has_added_blindly(const Cell& cell, const Dot& dot) {
 
 bool ranks_last(const Cell& cell, const Dot& dot) {
     return has_added_blindly(cell, dot) && !LatestExpiries(cell).added_after_expiry();
+}
+
+bool may_have_expired_additions(const Cell& cell) {
+    return std::ranges::any_of(cell.expiries, marks_end, &ExpirySibling::at_ms) &&
+           std::ranges::any_of(cell.expiries, is_provisional, &ExpirySibling::at_ms);
+}
+
+bool is_expired_addition(const Cell& cell, const Dot& dot) {
+    const auto ends_it = [&dot](const ExpirySibling& mark) {
+        return marks_end(mark.at_ms) && stamp_ms(dot.stamp) < time_of_end(mark.at_ms);
+    };
+    // A blind SET has replaced the expiry for what its writer has added since.
+    const auto is_own_set = [&dot](const ExpirySibling& mark) {
+        return marks_overwrite(mark.at_ms) && same_entry(mark.dot, dot);
+    };
+    return std::ranges::any_of(cell.expiries, ends_it) && has_added_blindly(cell, dot) &&
+           std::ranges::none_of(cell.expiries, is_own_set);
 }
 
 const Sibling* winning_value(const Cell& cell) {

@@ -24,6 +24,11 @@ bool has_added_blindly(const Cell& cell, const Dot& dot);
 /// WRONGTYPE.
 bool ranks_last(const Cell& cell, const Dot& dot);
 
+/// True if the cell has both a blind addition's expiry and the mark of a time at which the key expired.
+bool may_have_expired_additions(const Cell& cell);
+/// True for a blind addition from before that time. A merge drops it.
+bool is_expired_addition(const Cell& cell, const Dot& dot);
+
 /// Returns null if the cell has no value, or if its values rank behind a counter.
 const Sibling* winning_value(const Cell& cell);
 /// The values alone, the winner first.

@@ -110,10 +110,10 @@ CollectionHead CollectedCell::head() const {
     return cell;
 }
 
-std::optional<size_t> continued_entry(const CollectedCell& cell, ActorId actor, Stamp stamp) {
+std::optional<size_t> continued_entry(const CollectedCell& cell, const WriteStamp& stamp) {
     if (!cell.own) return std::nullopt;
     for (size_t i = cell.context.count; i-- > 0;)
-        if (const Dot dot = cell.context[i]; dot.actor == actor && dot.stamp < stamp) return i;
+        if (stamp.continues(cell.context[i])) return i;
     return std::nullopt;
 }
 

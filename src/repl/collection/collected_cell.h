@@ -83,8 +83,8 @@ struct NextWrite {
         return {old.context[entry].actor, old.context[entry].birth, stamp};
     }
 };
-/// The entry that a write of this actor continues, as issue_dot() finds it. Nothing if it needs a new one.
-std::optional<size_t> continued_entry(const CollectedCell& cell, ActorId actor, Stamp stamp);
+/// The entry that the write continues, as issue_dot() finds it. Nothing if it needs a new one.
+std::optional<size_t> continued_entry(const CollectedCell& cell, const WriteStamp& stamp);
 
 /// A bound on what write_cell_head() writes, and on the collection's length behind it.
 inline size_t max_head_bytes(const CollectedCell& old) {

@@ -103,6 +103,12 @@ std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Elem
     return atoms;
 }
 
+void write_again(std::span<Atom> atoms, std::span<const std::string_view> names, const Dot& dot) {
+    const std::unordered_set<std::string_view> written(names.begin(), names.end());
+    for (Atom& atom : atoms)
+        if (written.contains(atom.element.name)) atom = {atom.element, dot, 0};
+}
+
 /// The atoms beside an element stay until the element is written again.
 std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now, const Dot& dot) {
     std::vector<Atom> left = before.beside;
@@ -319,35 +325,22 @@ void write_collection(std::string& out, std::string_view old, ValueType type, st
 }
 
 void write_whole_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
-                            const Dot& dot, const Incremented& incremented) {
+                            const Dot& dot, const Incremented& incremented, const WriteStamp& stamp) {
     const Atoms before(old);
     const Elements now(type, record);
-    if (type == ValueType::list)
-        return append_collection(out, type, place_elements(before.shown, now.all(), dot), {}, record);
+    if (type == ValueType::list) {
+        const Pushes pushes{needs_whole_collection(type, stamp), stamp.pushes_to_front};
+        return append_collection(out, type, place_elements(before.shown, now.all(), dot, pushes), {}, record);
+    }
     std::vector<Atom> shown = match_names(before.shown, now.all(), dot);
+    if (stamp.adds_blindly() && !mutant("repeated-addition-lost"))
+        write_again(shown, stamp.blind->elements, dot);
     std::vector<Atom> beside = still_beside(before, shown, dot);
     Texts texts;
     if (incremented) divide_incremented(before, type, *incremented, dot, shown, beside, texts);
     if (type == ValueType::stream && shown.back().dot == dot)
         if (const auto sight = sight_of(shown.back(), before.head.writers, texts)) beside.push_back(*sight);
     append_collection(out, type, shown, beside, record);
-}
-
-void write_blind_addition(std::string& out, std::string_view old, ValueType type, std::string_view record,
-                          const Dot& dot, const BlindAddition& addition) {
-    if (type == ValueType::stream) return write_collection(out, old, type, record, dot);
-    const Atoms before(old);
-    const Elements now(type, record);
-    if (type == ValueType::list) {
-        const std::vector<Atom> placed = place_blind_push(before.shown, now.all(), dot, addition.in_front);
-        return append_collection(out, type, placed, {}, record);
-    }
-    const std::unordered_set<std::string_view> written(addition.elements.begin(), addition.elements.end());
-    std::vector<Atom> shown = match_names(before.shown, now.all(), dot);
-    for (Atom& atom : shown)
-        if (written.contains(atom.element.name) && !mutant("repeated-addition-lost"))
-            atom = {atom.element, dot, 0};
-    append_collection(out, type, shown, still_beside(before, shown, dot), record);
 }
 
 bool store_totals(std::string& out, std::string_view collection, const Dot& dot,

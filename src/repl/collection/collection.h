@@ -28,7 +28,7 @@
 #include "base/types.h"
 #include "repl/versions/cell_codec.h"
 #include "repl/versions/dot.h"
-#include "types/common/blind_addition.h"
+#include "repl/versions/write_stamp.h"
 #include "types/elements.h"
 
 namespace torc {
@@ -77,9 +77,11 @@ using Incremented = std::optional<std::string_view>;
 /// type) and made `record` of it. Appends to `out`.
 void write_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
                       const Dot& dot, const Incremented& incremented = {});
-/// Like write_collection(), but the addition's elements get the dot even if they are unchanged.
-void write_blind_addition(std::string& out, std::string_view old, ValueType type, std::string_view record,
-                          const Dot& dot, const BlindAddition& addition);
+/// True if write_collection() isn't enough for this write, which is a blind addition or changes a list during
+/// a split.
+inline bool needs_whole_collection(ValueType type, const WriteStamp& stamp) {
+    return stamp.adds_blindly() || (type == ValueType::list && stamp.split_began != 0);
+}
 
 /// Rewrites under `dot` each total whose parts all come from ended writers, and appends the collection to
 /// `out`. Returns false and appends nothing if there is no such total. `has_ended` is true for a writer that

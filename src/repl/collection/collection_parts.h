@@ -77,9 +77,11 @@ struct CollectionFrame {
     size_t elements = 0, beside = 0;
     std::string_view beside_bytes = {}, record = {};
 };
-/// The slow path of write_collection(), which decodes all elements.
+/// The slow path of write_collection(), which decodes all elements. Given the `stamp`, it also places pushes
+/// by their time, and gives the dot to all elements of a blind addition.
 void write_whole_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
-                            const Dot& dot, const Incremented& incremented = {});
+                            const Dot& dot, const Incremented& incremented = {},
+                            const WriteStamp& stamp = {});
 /// `shown`: in the order of the record.
 void append_collection(std::string& out, ValueType type, std::span<const Atom> shown,
                        std::span<const Atom> beside, std::string_view record);

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "base/check.h"
 #include "base/mutant.h"
 
 namespace torc {
@@ -12,22 +11,27 @@ namespace {
 
 /// The distance between pushed neighbours. It allows about twenty insertions at one point.
 constexpr int64_t kGap = 1 << 26;
-/// Blind pushes go beyond kFar, by kFarPerMs for each millisecond since 1970. Pushes lie closer together out
-/// there, so that they don't outrun the clock.
+/// Pushes that are placed by time go beyond kFar, by kFarPerMs for each millisecond since 1970. Pushes lie
+/// closer together out there, so that they don't outrun the clock.
 constexpr int64_t kFar = int64_t{1} << 58, kFarPerMs = 1 << 19, kFarGap = 1 << 14;
 constexpr int64_t kFarthest = int64_t{1} << 61;
 /// The search for a moved element passes at most this many others.
 constexpr size_t kMaxPassed = 64;
 
 /// Returns for each element of `now` its atom in `before`, or null if it is new.
-std::vector<const Atom*> find_kept(std::span<const Atom> before, std::span<const Element> now) {
+std::vector<const Atom*> find_kept(std::span<const Atom> before, std::span<const Element> now,
+                                   bool in_front) {
     std::vector<const Atom*> kept(now.size());
     const auto same = [&](size_t old, size_t element) {
         return before[old].element.value == now[element].value;
     };
     size_t first = 0, old_end = before.size(), end = now.size();
+    const auto match_back = [&] {
+        while (end > first && old_end > first && same(old_end - 1, end - 1)) kept[--end] = &before[--old_end];
+    };
+    if (in_front) match_back();
     for (; first < end && first < old_end && same(first, first); ++first) kept[first] = &before[first];
-    while (end > first && old_end > first && same(old_end - 1, end - 1)) kept[--end] = &before[--old_end];
+    match_back();
     for (size_t old = first, element = first; old < old_end && element < end;) {
         if (same(old, element)) {
             kept[element++] = &before[old++];
@@ -51,9 +55,10 @@ std::vector<const Atom*> find_kept(std::span<const Atom> before, std::span<const
 }
 
 /// New places for the elements [first, end) between two that stay. False when there's no room.
-bool place_between(std::span<Atom> atoms, size_t first, size_t end, Rng& draw) {
-    PlaceRoom room(first == 0 ? std::nullopt : std::optional(atoms[first - 1].place),
-                   end == atoms.size() ? std::nullopt : std::optional(atoms[end].place), end - first);
+bool place_between(std::span<Atom> atoms, size_t first, size_t end, Pushes pushes, Rng& draw) {
+    const auto before = first == 0 ? std::nullopt : std::optional(atoms[first - 1].place);
+    const auto behind = end == atoms.size() ? std::nullopt : std::optional(atoms[end].place);
+    PlaceRoom room = PlaceRoom::of_write(before, behind, end - first, pushes, atoms[first].dot);
     if (!room.is_enough()) return false;
     for (size_t i = first; i < end; ++i) atoms[i].place = room.next(draw);
     return true;
@@ -72,14 +77,16 @@ PlaceRoom::PlaceRoom(std::optional<int64_t> before, std::optional<int64_t> behin
     step_ = before && behind ? (*behind - from_) / gaps : gap;
 }
 
-PlaceRoom PlaceRoom::of_blind_push(bool in_front, std::optional<int64_t> outermost, size_t count,
-                                   const Dot& dot) {
+PlaceRoom PlaceRoom::of_write(std::optional<int64_t> before, std::optional<int64_t> behind, size_t count,
+                              Pushes pushes, const Dot& dot) {
+    if (!pushes.by_time || (before && behind)) return {before, behind, count};
     constexpr int64_t kLastMs =
         (kFarthest - kFar) / kFarPerMs - (int64_t{1} << 30);  // leaves room to push on
     const int64_t ms = mutant("push-ignores-time") ? 0 : std::min(stamp_ms(dot.stamp), kLastMs);
     const int64_t far = kFar + ms * kFarPerMs;
-    if (in_front) return {std::nullopt, std::min(outermost.value_or(0), -far), count};
-    return {std::max(outermost.value_or(0), far), std::nullopt, count};
+    if (behind || (!before && pushes.in_front))
+        return {std::nullopt, std::min(behind.value_or(0), -far), count};
+    return {std::max(before.value_or(0), far), std::nullopt, count};
 }
 
 int64_t PlaceRoom::next(Rng& draw) {
@@ -89,8 +96,9 @@ int64_t PlaceRoom::next(Rng& draw) {
     return place;
 }
 
-std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot) {
-    const std::vector<const Atom*> kept = find_kept(before, now);
+std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
+                                 Pushes pushes) {
+    const std::vector<const Atom*> kept = find_kept(before, now, pushes.in_front);
     std::vector<Atom> atoms;
     atoms.reserve(now.size());
     for (size_t i = 0; i < now.size(); ++i)
@@ -101,29 +109,13 @@ std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const E
         if (kept[first] != nullptr) continue;
         size_t end = first + 1;
         while (end < atoms.size() && kept[end] == nullptr) ++end;
-        if (!place_between(atoms, first, end, draw)) {
+        if (!place_between(atoms, first, end, pushes, draw)) {
             for (size_t i = 0; i < atoms.size(); ++i)
                 atoms[i] = {now[i], dot, static_cast<int64_t>(i) * kGap};
             break;
         }
         first = end - 1;
     }
-    return atoms;
-}
-
-std::vector<Atom> place_blind_push(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
-                                   bool in_front) {
-    TORC_CHECK(now.size() > before.size());
-    const size_t count = now.size() - before.size();
-    const auto outermost =
-        before.empty() ? std::nullopt : std::optional((in_front ? before.front() : before.back()).place);
-    PlaceRoom room = PlaceRoom::of_blind_push(in_front, outermost, count, dot);
-    if (!room.is_enough()) return place_elements(before, now, dot);
-    Rng draw = places_drawn_by(dot);
-    std::vector<Atom> atoms;
-    for (const Element& element : in_front ? now.first(count) : now.last(count))
-        atoms.push_back({element, dot, room.next(draw)});
-    atoms.insert(in_front ? atoms.end() : atoms.begin(), before.begin(), before.end());
     return atoms;
 }
 

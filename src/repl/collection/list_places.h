@@ -13,16 +13,23 @@
 
 namespace torc {
 
+struct Pushes {
+    /// A new element at an end lies beyond all that were pushed there earlier, known or not. That holds until
+    /// the year 2091, for lists that average under 32 pushes a millisecond.
+    bool by_time = false;
+    /// Decides where the lists don't show the end: the old one is empty, or begins with the pushed element.
+    bool in_front = false;
+};
+
 /// Chooses places for a run of new elements. Each is drawn at random from half of its room, so concurrent
 /// writers seldom take the same place, which would leave no room between their elements.
 class PlaceRoom {
   public:
     /// The run lies between these places. An absent one stands for an end of the list.
     PlaceRoom(std::optional<int64_t> before, std::optional<int64_t> behind, size_t count);
-    /// The run lies beyond `outermost`, and beyond all elements that were pushed before `dot` was written,
-    /// known or not. That holds until the year 2091, for lists that average under 32 pushes a millisecond.
-    static PlaceRoom of_blind_push(bool in_front, std::optional<int64_t> outermost, size_t count,
-                                   const Dot& dot);
+    /// The same for a write whose pushes may be placed by the time of its `dot`.
+    static PlaceRoom of_write(std::optional<int64_t> before, std::optional<int64_t> behind, size_t count,
+                              Pushes pushes, const Dot& dot);
 
     bool is_enough() const { return step_ >= 2; }
     /// True if there is also room for ten more insertions at any point.
@@ -38,10 +45,7 @@ inline Rng places_drawn_by(const Dot& dot) {
 
 /// `before`: in their order. Elements that stay keep dot and place, new ones get `dot`. When there is no room
 /// between two places, all elements get new ones, and with them the dot.
-std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot);
-/// Returns the list's atoms after a push without a majority. `now` must be `before` plus at least one element
-/// at the front or the back. The old elements keep their places, and of_blind_push() places the new ones.
-std::vector<Atom> place_blind_push(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
-                                   bool in_front);
+std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
+                                 Pushes pushes = {});
 
 }  // namespace torc

@@ -207,22 +207,21 @@ bool ElementHistory::insert(const ElementChange& change, const CellDelta& delta,
     if (type_ == ValueType::stream)
         add(added);
     else
-        insert_into_list(change.index, added, is_provisional(delta.expire_at_ms), draw);
+        insert_into_list(change.index, added, delta.is_in_split || is_provisional(delta.expire_at_ms), draw);
     return true;
 }
 
 /// If there is no room between the neighbours, they get new places and the new dot too. The range doubles
 /// until there is room to spare (as in order maintenance, Bender et al. 2002).
-void ElementHistory::insert_into_list(size_t index, const HistoryEntry& added, bool is_blind, Rng& draw) {
+void ElementHistory::insert_into_list(size_t index, const HistoryEntry& added, bool by_time, Rng& draw) {
     const size_t size = in_order_.size();
     const auto entry_at = [&](size_t at) { return ledger_.read(in_order_.from(at).element(), {}); };
     for (size_t reach = 0;; reach = 2 * reach + 1) {
         const size_t first = index - std::min(reach, index), end = std::min(index + reach, size);
         const auto before = first == 0 ? std::nullopt : std::optional(entry_at(first - 1).shown.place);
         const auto behind = end == size ? std::nullopt : std::optional(entry_at(end).shown.place);
-        PlaceRoom room = is_blind && reach == 0 && !(before && behind)
-                             ? PlaceRoom::of_blind_push(!before, before ? before : behind, 1, added.shown.dot)
-                             : PlaceRoom(before, behind, end - first + 1);
+        PlaceRoom room = PlaceRoom::of_write(before, behind, end - first + 1,
+                                             {.by_time = by_time && reach == 0}, added.shown.dot);
         if (!(reach == 0 ? room.is_enough() : room.is_ample())) continue;
         for (size_t at = first; at <= end; ++at) {
             HistoryEntry entry = at == index ? added : ledger_.remove(in_order_.from(at).element(), {});

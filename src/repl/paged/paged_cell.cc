@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/scratch.h"
+#include "repl/cell/blind_values.h"
 #include "repl/cell/cell_write.h"
 #include "repl/cell/paged_string.h"
 #include "repl/collection/cell_value.h"
@@ -38,6 +39,7 @@ class ViewedPages final : public ReadOnlyPages {
 /// The head after the deltas, whose dots are in the cell's context and whose changes have made `record`.
 bool advance_head(std::string& out, Cell& cell, CellPages& pages, std::string_view record,
                   std::span<const CellDelta> deltas) {
+    if (!std::ranges::all_of(deltas, &CellDelta::is_in_split)) forget_end_of_key(cell);
     if (read_string_head(cell)) {
         for (const CellDelta& delta : deltas) advance_string_head(out, cell, record, pages.elements, delta);
         return true;
@@ -202,6 +204,12 @@ bool wants_pages(const CellView& view, uint64_t min_weight) {
     return is_heavy(head.elements, head.record);
 }
 
+bool is_too_large_for_blind_value(const CellView& view) {
+    constexpr uint64_t kMaxBytes = uint64_t{2} << 20;
+    return view.type() == ValueType::bloom && is_paged_cell(view.bytes()) &&
+           cell_weight(view.bytes()) > kMaxBytes && has_ordinary_value(decode_valid_cell(view.bytes()));
+}
+
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages) {
     Cell cell = decode_valid_cell(whole);
     pages.write(kPageOfKey, key);
@@ -249,9 +257,14 @@ std::optional<std::string> whole_cell(std::string_view head, const PageViews& pa
 
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
                                      const PagedWrite& write, CellView* made) {
-    CellDelta delta{{}, head.digest(), 0, stored_expiry(write.expire_at_ms, write.stamp), write.changes};
-    const auto old = write.stamp.blind == nullptr ? read_valid_collected(head.bytes()) : std::nullopt;
-    if (const auto entry = old ? continued_entry(*old, write.stamp.actor, write.stamp.stamp) : std::nullopt) {
+    CellDelta delta{{},
+                    head.digest(),
+                    0,
+                    stored_expiry(write.expire_at_ms, write.stamp),
+                    write.changes,
+                    write.stamp.split_began != 0};
+    const auto old = write.stamp.adds_blindly() ? std::nullopt : read_valid_collected(head.bytes());
+    if (const auto entry = old ? continued_entry(*old, write.stamp) : std::nullopt) {
         delta.dot = NextWrite{*entry, write.stamp.stamp}.dot(*old);
         if (!advance_collected_head(out, head.bytes(), *old, *entry, pages, write.record, {&delta, 1}))
             return std::nullopt;

@@ -7,6 +7,7 @@
 
 #include "repl/collection/atom_choice.h"
 #include "repl/collection/atom_codec.h"
+#include "repl/collection/cell_value.h"
 #include "repl/collection/collection_parts.h"
 #include "repl/collection/racing_groups.h"
 #include "repl/paged/paged_atoms.h"
@@ -66,7 +67,9 @@ class Joiner {
         }
         Cell cell = merged_;
         cell.collections.emplace_back();
-        if (!is_one_collection(cell) || atoms_.weight() <= limits_.min_weight) return whole(collect({}, 0));
+        if (!is_one_collection(cell) || may_have_expired_additions(cell) ||
+            atoms_.weight() <= limits_.min_weight)
+            return whole(collect({}, 0));
         return {atoms_.head_of(std::move(cell)), dropped_};
     }
 
@@ -87,6 +90,7 @@ class Joiner {
     }
 
     PagedJoin whole(std::vector<Atom> all) {
+        std::erase_if(all, [this](const Atom& atom) { return is_expired_addition(merged_, atom.dot); });
         if (all.empty()) return {rest_, dropped_};
         std::ranges::sort(all, stands_before);
         AtomChoice choice(type(), limits_.max_siblings, merged_, std::move(all));

@@ -137,6 +137,61 @@ class SplitRing(DefaultCase):
         self.assertEqual(set(ask_until_served(nodes[-1], [("INCR", key) for key in IDS])), {8})
         self.assertNotIn(-1, ask_until_served(nodes[-1], [("TTL", key) for key in LOCKS]))
 
+    def acknowledged(self, node, commands):
+        """Returns the keys for which the node's side has a majority, and has run the command."""
+        replies = ask_at_once([(node, command) for command in commands])
+        keys = [command[1] for command, reply in zip(commands, replies) if not is_error(reply)]
+        self.assertGreater(len(keys), len(commands) / 2)
+        return keys
+
+    def expect_merged(self, node, read, keys, expected):
+        def wrong():
+            return [reply for reply in ask_until_served(node, [read(key) for key in keys]) if reply != expected]
+
+        wait_for(lambda: f"{len(wrong())} of {len(keys)} keys like {keys[0]} get {expected}, not {wrong()[:1]}",
+                 lambda: not wrong(), PATIENCE, pause=1)
+
+    def test_later_increments_count_on_top_of_an_overwrite(self):
+        nodes = self.form_apart(5)
+        run_all(nodes[0], [("INCRBY", key, 50) for key in IDS] + [("HSET", key, "f", 10) for key in LOCKS])
+        self.cut_and_wait(*nodes[:2])
+        ask_until_served(nodes[0], [("SET", key, 100) for key in IDS] + [("HSET", key, "f", 100) for key in LOCKS])
+        counters = self.acknowledged(nodes[2], [("INCRBY", key, 5) for key in IDS])
+        hashes = self.acknowledged(nodes[2], [("HINCRBY", key, "f", 5) for key in LOCKS])
+        self.network.heal()
+        self.wait_until_merged()
+        self.expect_merged(nodes[-1], lambda key: ("GET", key), counters, b"105")
+        self.expect_merged(nodes[-1], lambda key: ("HGET", key, "f"), hashes, b"105")
+
+    def test_a_push_after_healing_overtakes_no_earlier_one(self):
+        nodes = self.form_apart(5)
+        run_all(nodes[0], [("RPUSH", key, "before") for key in IDS])
+        self.cut_and_wait(*nodes[:2])
+        ask_until_served(nodes[0], [("RPUSH", key, "during") for key in IDS])
+        lists = self.acknowledged(nodes[2], [("RPUSH", key, "later") for key in IDS])
+        self.network.heal()
+        lists = self.acknowledged(nodes[2], [("RPUSH", key, "after") for key in lists])
+        self.wait_until_merged()
+        self.expect_merged(nodes[-1], lambda key: ("LRANGE", key, 0, -1), lists,
+                           [b"before", b"during", b"later", b"after"])
+
+    def test_additions_bring_nothing_back_that_has_expired_or_was_deleted(self):
+        nodes = self.form_apart(5)
+        sets, sketches = ([f"{kind}:{number}" for number in range(100)] for kind in ("set", "hll"))
+        run_all(nodes[0], [("SADD", key, "old") for key in sets] + [("PFADD", key, "x", "y") for key in sketches])
+        self.cut_and_wait(*nodes[:2])
+        ask_until_served(nodes[0], [("SADD", key, "early") for key in sets])
+        sets = self.acknowledged(nodes[2], [("PEXPIRE", key, 1000) for key in sets])
+        sketches = self.acknowledged(nodes[2], [("DEL", key) for key in sketches])
+        wait_for("the sets expire", lambda: not any(ask_until_served(nodes[2], [("EXISTS", key) for key in sets])),
+                 PATIENCE)
+        ask_until_served(nodes[2], [("SADD", key, "new") for key in sets])
+        ask_until_served(nodes[0], [("PFADD", key, "z") for key in sketches])
+        self.network.heal()
+        self.wait_until_merged()
+        self.expect_merged(nodes[-1], lambda key: ("PFCOUNT", key), sketches, 1)
+        self.expect_merged(nodes[-1], lambda key: ("SMEMBERS", key), sets, [b"new"])
+
 
 if __name__ == "__main__":
     main()

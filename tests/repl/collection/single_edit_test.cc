@@ -87,7 +87,7 @@ TEST_P(SingleEdits, LeaveWhatTakingAllApartLeavesAndAreRecognizedByAReplica) {
         const CollectedCell old = *read_collected(before_);
         Cell decoded = decode_valid_cell(before_);
         const Dot dot = issue_dot(decoded, stamp_);
-        const auto entry = continued_entry(old, stamp_.actor, stamp_.stamp);
+        const auto entry = continued_entry(old, stamp_);
         const SingleChange single(old.type, old.record, record_, SingleChange::Source::own);
         std::string edited, whole, expected;
         if (!entry || !edit_single(edited, old, {*entry, stamp_.stamp, expire_at_ms_}, single, record_,

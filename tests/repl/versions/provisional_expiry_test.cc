@@ -20,7 +20,7 @@ struct ProvisionalExpiry : ThreeReplicas {
     static void write_set(TestReplica& replica, std::string_view member, int64_t at_ms, int64_t blind_at_ms) {
         const Element element{.name = member};
         WriteStamp stamp = replica.next();
-        const BlindAddition addition{.at_ms = blind_at_ms, .elements = {member}};
+        const BlindWrite addition{.at_ms = blind_at_ms, .elements = {member}};
         if (blind_at_ms != 0) stamp.blind = &addition;
         std::string out;
         write_record(out, replica.cell, stamp, ValueType::set,
@@ -87,7 +87,7 @@ TEST_F(ProvisionalExpiry, NeverLetsAnExpiredStringShowAgain) {
 
 TEST_F(ProvisionalExpiry, KeepsItsValueBehindACounter) {
     a.incr(7);
-    const BlindAddition addition{.at_ms = kAddedMs};
+    const BlindWrite addition{.at_ms = kAddedMs};
     write_value(b.cell, {}, {b.actor, ++clock, &addition}, "added", kNoExpiry);
     exchange(a, b);
     a.incr();
@@ -97,20 +97,21 @@ TEST_F(ProvisionalExpiry, KeepsItsValueBehindACounter) {
 }
 
 TEST_F(ProvisionalExpiry, CannotBeSetByAClient) {
-    for (const int64_t at_ms :
-         {kFirstProvisionalMs, kFirstOverwriteMs - 1, kFirstOverwriteMs + kProvisionalSpanMs - 1}) {
+    for (const int64_t at_ms : {kFirstProvisionalMs, kFirstOverwriteMs - 1, kFirstEndMs - 1,
+                                kFirstEndMs + kProvisionalSpanMs - 1}) {
         a.set("v", at_ms);
         EXPECT_EQ(a.view().expire_at_ms(), kFirstProvisionalMs - 1);
     }
-    a.set("v", kFirstOverwriteMs + kProvisionalSpanMs);
-    EXPECT_EQ(a.view().expire_at_ms(), kFirstOverwriteMs + kProvisionalSpanMs);
+    a.set("v", kFirstEndMs + kProvisionalSpanMs);
+    EXPECT_EQ(a.view().expire_at_ms(), kFirstEndMs + kProvisionalSpanMs);
 }
 
 /// `b` sets the key without a copy of it.
 struct BlindOverwrite : ProvisionalExpiry {
     void set_blindly(std::string_view value, int64_t at_ms) {
         WriteStamp stamp = b.next();
-        stamp.overwrites_blindly = true;
+        const BlindWrite overwrite{.adds = false};
+        stamp.blind = &overwrite;
         write_value(b.cell, {}, stamp, value, at_ms);
         EXPECT_EQ(b.view().expire_at_ms(), at_ms);
     }

@@ -157,8 +157,7 @@ struct ClusterClient {
         bool met_damage = false;           // it is being taken back for Command::damaged_keys
         bool is_blind = false;             // a write for which fallback replicas count, whatever they know
         bool adds_blindly = false;         // such an addition, for which no majority could be read
-        bool overwrites_blindly =
-            false;  // the same of a SET, unless its level or policy prefers availability
+        bool overwrites_blindly = false;   // likewise a SET, unless all writes count as blind
     } attempt;
 
     /// What lasts over all attempts, until the command has run.
@@ -166,7 +165,7 @@ struct ClusterClient {
         bool needs_all_slots = false;  // its script was taken back, for a key of another slot
         bool has_late_commands = false;  // its node commands stay on this node (late_commands.h)
         bool needs_catch_up = false;   // it must not run while undeclared keys may be stale
-        bool met_expired_key = false;  // so its addition is no blind write
+        bool needs_majority = false;   // its addition can't be blind, given its key's state
         bool finds_no_element = false;  // a blocking pop that has tried to run directly on its leader
         bool has_watched_versions = false;  // a WATCH has added its keys to Watch::keys
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read

@@ -43,6 +43,7 @@
 #include "node/local/dispatch/transaction.h"
 #include "node/local/dispatch/workspace_run.h"
 #include "node/local/pubsub/notifier.h"
+#include "repl/paged/paged_cell.h"
 
 namespace torc {
 namespace {
@@ -80,17 +81,19 @@ Outcome route_again(WorkerCore& worker, ClientCore& client) {
 }
 
 /// For a blind addition, under its locks. It would empty a key or drop a field that looks expired, although
-/// other replicas may have renewed it. So it must be routed again, as any other write.
-bool meets_expired_key(WorkerCore& worker, ClientCore& client) {
-    const auto looks_expired = [&worker](const KeyRef& key) {
+/// other replicas may have renewed it, and would rewrite a large filter whole. It must then be routed again,
+/// as any other write.
+bool finds_unmergeable_key(WorkerCore& worker, ClientCore& client) {
+    const auto is_unmergeable = [&worker](const KeyRef& key) {
         const Record* const record = worker.run.store.lookup(0, key).record;
         if (record == nullptr) return false;
-        const CellFacts facts = cell_facts(key.bytes, CellView::of_valid(record->value()));
-        return facts.has_expiry && facts.due_ms <= worker.now_ms;
+        const CellView view = CellView::of_valid(record->value());
+        const CellFacts facts = cell_facts(key.bytes, view);
+        return (facts.has_expiry && facts.due_ms <= worker.now_ms) || is_too_large_for_blind_value(view);
     };
-    if (std::ranges::none_of(worker.run.known, looks_expired)) return false;
+    if (std::ranges::none_of(worker.run.known, is_unmergeable)) return false;
     client.cluster.attempt = {};
-    client.cluster.command.met_expired_key = true;
+    client.cluster.command.needs_majority = true;
     return true;
 }
 
@@ -99,9 +102,10 @@ bool meets_expired_key(WorkerCore& worker, ClientCore& client) {
 void mark_blind_write(WorkerCore& worker, const ClusterClient::Attempt& attempt, Call& call) {
     if (call.spec.blindness == nullptr || !worker.run.cells->cluster().promises.is_on()) return;
     const Blindness kind = call.spec.blindness(call.args);
-    worker.run.overwrites_blindly = attempt.overwrites_blindly && kind == Blindness::overwrites;
+    if (attempt.overwrites_blindly && kind == Blindness::overwrites)
+        worker.run.blind = BlindWrite{.adds = false};
     if (attempt.adds_blindly && kind == Blindness::adds)
-        call.blind = &worker.run.blind.emplace(BlindAddition{.at_ms = worker.now_ms});
+        call.blind = &worker.run.blind.emplace(BlindWrite{.at_ms = worker.now_ms});
 }
 
 /// For a command that has taken its locks, and has changed nothing.
@@ -492,7 +496,7 @@ template <bool kShort>
     if (!kShort && __builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
         return route_again(worker, client);
     if (!kShort && __builtin_expect(client.cluster.attempt.adds_blindly, 0) &&
-        meets_expired_key(worker, client))
+        finds_unmergeable_key(worker, client))
         return route_again(worker, client);
     if (__builtin_expect(command.same_key != 0, 0)) prefetch_pages(worker, command);
 
