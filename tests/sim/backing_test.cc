@@ -584,7 +584,7 @@ TEST_P(StaleCopy, OnlyTheAdditionsAfterAnExpiryOutliveIt) {
     cluster_.run_for(5 * kS);
     add_to_each_type(others_[0], "early");
     cluster_.run_for(20 * kS);
-    add_to_each_type(others_[0], "late");
+    add_to_each_type(others_[1], "late");
     heal();
     for (const char* const count :
          {"HLEN {t}hash", "SCARD {t}set", "ZCARD {t}zset", "LLEN {t}list", "XLEN {t}stream"})
@@ -608,6 +608,30 @@ TEST_P(StaleCopy, AnAdditionBringsNoDeletedItemsBack) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Backing, StaleCopy, testing::Values(1, 300));
+
+TEST_F(FiveBackers, AnAdditionOutlivesAnExpiryThatDoesNotApplyToIt) {
+    ASSERT_EQ(ask(connect(a_), {"HSET {t}hash f v", "EXPIRE {t}hash 9000", "HEXPIRE {t}hash 20 FIELDS 1 f",
+                                "SADD {t}persisted old", "EXPIRE {t}persisted 20", "SADD {t}deleted old",
+                                "EXPIRE {t}deleted 20"}),
+              ":1\r\n:1\r\n*1\r\n:1\r\n:1\r\n:1\r\n:1\r\n:1\r\n");
+    split_off_first_replica();
+    for (const std::string change : {"HSET {t}hash g v", "PERSIST {t}persisted", "SADD {t}persisted new",
+                                     "DEL {t}deleted", "SADD {t}deleted new", "SADD {t}deleted next"})
+        ASSERT_EQ(ask(a_, "TORC.WITH W one " + change), ":1\r\n") << change;
+    cluster_.run_for(20 * kS);
+    heal();
+    expect_everywhere("HKEYS {t}hash", "*1\r\n" + bulk("g"));
+    expect_everywhere("SISMEMBER {t}persisted new", ":1\r\n");
+    expect_everywhere("SMISMEMBER {t}deleted new next", "*2\r\n:1\r\n:1\r\n");
+}
+
+TEST_F(FiveBackers, AFullFilterTakesNoBlindAddition) {
+    ASSERT_EQ(ask(connect(a_), {"BF.RESERVE {t}bloom 0.001 2 NONSCALING", "BF.ADD {t}bloom a"}),
+              "+OK\r\n:1\r\n");
+    split_off_first_replica();
+    EXPECT_EQ(ask(connect(a_), {"BF.ADD {t}bloom b", "BF.ADD {t}bloom c"}),
+              ":1\r\n-ERR non scaling filter is full\r\n");
+}
 
 TEST_F(FiveBackers, AnAdditionToALargeFilterNeedsAMajority) {
     ASSERT_EQ(ask(a_, "BF.RESERVE {t}bloom 0.01 2000000"), kOk);

@@ -36,11 +36,20 @@ std::optional<FoundBloom> find_or_create(Call& call, const BloomOptions& options
     return call.refuse(kNoSuchBloomFilter);
 }
 
+/// For a filter that doesn't scale. Its further parts are copies of its only layer.
+bool is_full(const BloomFilter& filter) {
+    uint64_t items = 0;
+    for (size_t part = 0; part < filter.parts(); ++part) items += filter.shape(part).items();
+    return items >= filter.shape().capacity();
+}
+
 /// Writes the item's reply. Returns false if that is an error.
 bool add_item(Call& call, FoundBloom& found, std::string_view item) {
     using Added = BloomFilter::Added;
     const bool scales = found.filter.shape().scales;
-    Added added = found.filter.add(item);
+    const bool is_known = found.whole && found.whole->contains(item);
+    const bool lacks_room = found.whole && !is_known && !scales && is_full(*found.whole);
+    Added added = lacks_room ? Added::full : found.filter.add(item);
     if (added == Added::full && scales && grow_bloom(call, found.filter)) added = found.filter.add(item);
     if (added == Added::full) {
         call.reply.error(scales ? "ERR the filter is full and has reached its largest size"
@@ -48,7 +57,7 @@ bool add_item(Call& call, FoundBloom& found, std::string_view item) {
         return false;
     }
     found.is_changed |= added == Added::added;
-    call.reply.boolean(added == Added::added && !(found.whole && found.whole->contains(item)));
+    call.reply.boolean(added == Added::added && !is_known);
     return true;
 }
 

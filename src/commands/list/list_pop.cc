@@ -134,6 +134,7 @@ PopResult move(Call& call, ListEnd from, ListEnd to) {
     if (!source->exists) return PopResult::nothing_there;
     const size_t index = from == ListEnd::left ? 0 : source->list.size() - 1;
     const std::string element(source->list.at(index));
+    if (to == ListEnd::left) call.keys.note_push_to_front();
     if (source_key == target_key) {
         source->list.erase(index);
         push(source->list, to, element);

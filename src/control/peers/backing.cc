@@ -93,7 +93,7 @@ bool Backing::choose_mode(const RingTable& ring, int64_t now_ms) {
     } else {
         cluster_.promises.turn_off();
         forgot_promises_ms_ = now_ms;
-        split_ = SplitWatch(now_ms);
+        split_ = SplitWatch(cluster_.self, cluster_.datacenter, now_ms);
         cluster_.split_began.store(0, std::memory_order_relaxed);
     }
     inputs_ = {};
@@ -148,9 +148,8 @@ void Backing::advance(int64_t now_ms) {
     ask(coordinated() | still_leaving(*topology, now_ms), is_due, now_ms);
     answer(*topology, now_ms);
     if (is_due)
-        cluster_.split_began.store(
-            split_.on_tick(*topology, cluster_.self, cluster_.stamps.last() + 1, now_ms),
-            std::memory_order_relaxed);
+        cluster_.split_began.store(split_.on_tick(*topology, cluster_.stamps.last() + 1, now_ms),
+                                   std::memory_order_relaxed);
 }
 
 // ---- as a coordinator

@@ -21,7 +21,10 @@ class Backing {
     static constexpr uint16_t kSince = 11;  // bus version
 
     Backing(ClusterCore& cluster, const ControlLinks& links, int64_t started_ms)
-        : cluster_(cluster), links_(links), forgot_promises_ms_(started_ms), split_(started_ms) {}
+        : cluster_(cluster),
+          links_(links),
+          forgot_promises_ms_(started_ms),
+          split_(cluster.self, cluster.datacenter, started_ms) {}
 
     /// Call it before a topology with this ring is published. Returns true if backing is on.
     bool choose_mode(const RingTable& ring, int64_t now_ms);

@@ -8,6 +8,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string>
+#include <utility>
 
 #include "keyspace/cluster_state/cluster_core.h"
 
@@ -21,16 +23,22 @@ class SplitWatch {
     /// A split counts for this long after it has healed, while the other side delivers its writes.
     static constexpr int64_t kAfterHealingMs = 600'000;
 
-    explicit SplitWatch(int64_t started_ms) : started_ms_(started_ms), last_tick_ms_(started_ms) {}
+    SplitWatch(NodeId self, std::string datacenter, int64_t started_ms)
+        : self_(self),
+          datacenter_(std::move(datacenter)),
+          started_ms_(started_ms),
+          last_tick_ms_(started_ms) {}
 
     void on_message(NodeId from, int64_t now_ms) { heard_ms_[from] = now_ms; }
     /// Call it every 100 ms. `next_stamp` is above all stamps that this node has issued. Returns the stamp at
     /// which the latest split began or grew, or 0 if none counts.
-    Stamp on_tick(const Topology& topology, NodeId self, Stamp next_stamp, int64_t now_ms);
+    Stamp on_tick(const Topology& topology, Stamp next_stamp, int64_t now_ms);
 
   private:
     bool is_out_of_reach(const Topology& topology, NodeId member, int64_t now_ms) const;
 
+    NodeId self_;
+    std::string datacenter_;
     int64_t started_ms_, last_tick_ms_;
     std::map<NodeId, int64_t> heard_ms_;
     size_t split_off_ = 0;  // members; 0 if the ring isn't split

@@ -18,6 +18,7 @@
 #include "keyspace/cells/flush_mark.h"
 #include "keyspace/cells/merge_guard.h"
 #include "keyspace/cells/stored_locks.h"
+#include "keyspace/cells/usable_keys.h"
 #include "keyspace/cluster_state/shard_plan.h"
 #include "keyspace/key_refused.h"
 #include "keyspace/stored_pages.h"
@@ -154,9 +155,15 @@ WriteStamp CellKeyspace::stamp(std::string_view old) {
         cluster.stamps.observe(floor, stamp_ms(floor) + 1);
     return {.actor = cluster.actor,
             .stamp = cluster.stamps.next(run_.now_ms),
-            .blind = run_.blind ? &*run_.blind : nullptr,
+            .blind = run_.blind ? blindness_over(old) : nullptr,
             .split_began = split_began(),
             .pushes_to_front = run_.pushes_to_front};
+}
+
+/// A node that has itself deleted the key during a split knows that its addition makes a new key.
+const BlindWrite* CellKeyspace::blindness_over(std::string_view old) const {
+    const auto deletion = run_.blind->adds && split_began() != 0 ? CellView::parse(old) : std::nullopt;
+    return deletion && !deletion->exists() && deletion->newest() >= split_began() ? nullptr : &*run_.blind;
 }
 
 Stamp CellKeyspace::split_began() const {
@@ -320,7 +327,8 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
                              int64_t expire_at_ms, std::optional<std::string_view> incremented) {
     const KeyRef at = ref(key);
     if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, incremented.has_value());
-    if (__builtin_expect(split_began() != 0, 0)) delete_if_expired(at);  // which marks the key's end
+    if (__builtin_expect(split_began() != 0, 0) && !given_stamp)
+        delete_if_expired(at);  // which marks the key's end
     const bool keeps_values = run_.blind && run_.blind->keeps_values;
     const std::string_view old = bytes_of(at);
     const bool overwrites = !old.empty();
@@ -332,12 +340,10 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     const bool wants_edit = old.size() >= cluster.least_patched / kEditedFraction && old.size() <= kMostEdited;
     edit_.clear();
     const WriteStamp next = stamp(old);
-    if (is_sibling_type(type))
-        write_value(out_,
-                    run_.is_linearizable ? std::string_view()
-                    : keeps_values       ? whole_of(at)
-                                         : old,
-                    next, bytes, expire_at_ms, type);
+    if (keeps_values)
+        write_value(out_, whole_of(at), next, bytes, expire_at_ms, type);
+    else if (is_sibling_type(type))
+        write_value(out_, run_.is_linearizable ? std::string_view() : old, next, bytes, expire_at_ms, type);
     else
         write_record(out_, without_pages(old), next, type, bytes, expire_at_ms, incremented,
                      wants_edit ? &edit_ : nullptr);
@@ -377,7 +383,7 @@ std::optional<std::string_view> CellKeyspace::open_blind_additions(std::string_v
         mutant("deleted-items-return"))
         return std::nullopt;
     run_.blind->keeps_values = true;
-    return shown_.emplace_back(united_blind_values(decode_valid_cell(whole_of(at))));
+    return shown_.emplace_back(united_blind_values(decode_valid_cell(bytes_of(at))));
 }
 
 void CellKeyspace::add(std::string_view key, int64_t amount, std::string_view result, int64_t expire_at_ms) {
@@ -510,7 +516,7 @@ void CellKeyspace::take_successor(const KeyRef& key, Record* old, const CellView
 bool CellKeyspace::expire(std::string_view key) {
     const KeyRef at = ref(key);
     const std::string_view bytes = bytes_of(at);
-    if (bytes.empty() || !has_own_level(key)) return false;
+    if (bytes.empty() || !has_own_level(run_, key)) return false;
     const auto view = CellView::parse(bytes);
     if (!view->exists() || !hidden(*view)) return false;
     if (view->type() == ValueType::stream) note_ready(key);
@@ -532,7 +538,7 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
     const KeyRef at = ref(key);
     run_.cells->cluster().evictions.ran(at.hash);
     const Record* const found = record(at);
-    if (found == nullptr || eviction_mark(*found) != mark || !has_own_level(key)) return false;
+    if (found == nullptr || eviction_mark(*found) != mark || !has_own_level(run_, key)) return false;
     if (!run_.is_linearizable && !decides_alone(at.shard())) return false;
     if (is_lock_table(key) || is_locked_cell(run_, key)) return false;
     const auto view = CellView::parse(found->value());
@@ -549,7 +555,7 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
 
 bool CellKeyspace::trim(std::string_view key, std::span<const OthersCell> others, const EndedBefore& ended) {
     const KeyRef at = ref(key);
-    if (!has_own_level(key)) return false;
+    if (!has_own_level(run_, key)) return false;
     if (run_.is_linearizable) return trim_linearizable(at);
     const std::string_view mine = whole_of(at);
     if (mine.empty() || !decides_alone(at.shard()) || hidden(*CellView::parse(mine))) return false;
@@ -562,8 +568,9 @@ bool CellKeyspace::trim(std::string_view key, std::span<const OthersCell> others
             return false;
         known.push_back(CellView::parse(other.cell)->context());
     }
+    const Context own = CellView::of_valid(mine).context();
     const auto may = [&](const Dot& entry) {
-        return (ended(entry) || mutant("entry-retired-early")) &&
+        return (ended(entry, own) || mutant("entry-retired-early")) &&
                std::ranges::all_of(known, [&](const Context& context) { return context.covers(entry); });
     };
     if (trim_cell(out_, mine, may)) {
@@ -620,7 +627,7 @@ static bool has_lost_keys(const RunningCommand& run, ShardId shard) {
 }
 
 void CellKeyspace::flush_database(DbId db) {
-    if (!all_have_own_level()) throw KeyRefused{kKeyOfOtherLevel};
+    if (!all_have_own_level(run_)) throw KeyRefused{kKeyOfOtherLevel};
     const auto has_keys = [db](const ShardCells& cells) { return cells.by_db.keys(db) != 0; };
     if (std::ranges::any_of(run_.cells->cluster().cells, has_keys))
         log_flush_mark(run_.store, {shown_db(db)}, run_.now_ms);
@@ -636,7 +643,7 @@ void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
         run_.walk.count_flush_step();
         if (!expire(name)) (void)erase(name);
     }
-    if (run_.is_linearizable && all_have_own_level() && run_.changes.size() != earlier_changes) {
+    if (run_.is_linearizable && all_have_own_level(run_) && run_.changes.size() != earlier_changes) {
         run_.changes.resize(earlier_changes);
         append_flush(run_.changes, shard, db);
     }
@@ -649,7 +656,7 @@ std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional
     const auto is_flushed = [&](std::string_view name) {
         if (is_lock_table(name) || (db && split_cell_name(name).db != *db)) return false;
         if (is_switching_cell(*run_.topology->ring, name)) throw KeyRefused{kKeyIsSwitching};
-        return has_own_level(name);
+        return has_own_level(run_, name);
     };
     const KeyCursor cursor(run_.store);
     std::vector<std::string> names;
@@ -679,75 +686,14 @@ void CellKeyspace::swap(unsigned, unsigned) {
 // ---- On a ring with linearizable keys: a command stays with the keys of its own level, and the
 // leader trims contexts by itself (docs/internals/linearizable.md).
 
-namespace {
-
-/// True for a command that was sent to the leader before the ring's level switch began. The switch waits for
-/// its reply. A later command would have waited at its origin, as one of its keys is switching or all are.
-bool predates_switch(const RingTable& ring, const RunningCommand& run) {
-    if (!run.is_linearizable) return false;
-    const RingState& state = ring.state();
-    const LinearizableKeys& next = state.level_switch->keys;
-    const bool regroups = next == state.linearizable && !next.empty() &&
-                          ring.level_of(next.prefixes.front()) == KeyLevel::switching;
-    return next.empty() || regroups || std::ranges::any_of(run.known, [&](const KeyRef& key) {
-               return is_switching_cell(ring, key.bytes);
-           });
-}
-
-}  // namespace
-
-bool CellKeyspace::has_own_level(std::string_view key) const {
-    const RingTable& ring = *run_.topology->ring;
-    if (!ring.has_levels()) return true;
-    return !is_switching_cell(ring, key) && is_linearizable_cell(ring, key) == run_.is_linearizable;
-}
-
-bool CellKeyspace::all_have_own_level() const {
-    const RingTable& ring = *run_.topology->ring;
-    if (!ring.has_levels()) return true;
-    return run_.is_linearizable && has_only_linearizable_cells(ring) && !ring.state().level_switch;
-}
-
 std::string_view CellKeyspace::refusal_of_undeclared(std::string_view key, bool writes) const {
-    const RingTable& ring = *run_.topology->ring;
-    if (!ring.has_levels()) return {};
-    if (is_switching_cell(ring, key) && !(is_linearizable_cell(ring, key) && predates_switch(ring, run_)))
-        return kKeyIsSwitching;
-    if (!is_linearizable_cell(ring, key)) return run_.is_linearizable ? kKeyOfOtherLevel : std::string_view();
-    if (!run_.is_linearizable) {
-        // A client that accepts stale values reads linearizable keys on a follower.
-        const bool reads_stale =
-            !writes && (has_only_linearizable_cells(ring) ||
-                        (!run_.known.empty() && is_linearizable_cell(ring, run_.known.front().bytes)));
-        if (!reads_stale) return kKeyOfOtherLevel;
-    }
-    const bool is_in_group = ring.state().has_one_group ||
-                             (!run_.known.empty() && run_.known.front().shard() == shard_of(key_slot(key)));
-    return is_in_group ? std::string_view() : kKeyOfOtherGroup;
-}
-
-std::string_view CellKeyspace::refusal_of_own_copy(std::string_view key) const {
-    if (run_.is_linearizable) return {};
-    const RingTable& ring = *run_.topology->ring;
-    const ClusterCore& cluster = run_.cells->cluster();
-    const SlotId slot = key_slot(key);
-    const ShardId shard = shard_of(slot);
-    if (!ring.decides_as_one() && std::ranges::find(run_.known, slot, &KeyRef::slot) == run_.known.end()) {
-        if (ring.owners(shard).size() < ring.state().members.size()) return kPatternOfOtherSlot;
-        if (!cluster.settled(shard)) return kKeyIsCatchingUp;
-    }
-    // The router has fetched the declared keys from their replicas.
-    const Copies copies = cluster.placement.copies(key);
-    const bool is_kept = ring.rank(cluster.self, shard) < copies &&
-                         (copies == kAllOwners || !run_.topology->lacking_handoff(copies)[shard]);
-    const bool has_copy = is_kept || std::ranges::find(run_.known, key, &KeyRef::bytes) != run_.known.end();
-    return has_copy ? std::string_view() : kKeyWithoutCopy;
+    return torc::refusal_of_undeclared(run_, key, writes);
 }
 
 void CellKeyspace::take(std::string_view key) {
     if (const std::string_view refusal = refusal_of_undeclared(key, false); !refusal.empty())
         throw KeyRefused{refusal};
-    if (const std::string_view refusal = refusal_of_own_copy(key); !refusal.empty())
+    if (const std::string_view refusal = refusal_of_own_copy(run_, key); !refusal.empty())
         throw KeyRefused{refusal};
     StoreKeyspace::take(key);
 }

@@ -146,6 +146,7 @@ class CellKeyspace final : public StoreKeyspace {
     std::string_view countable(const KeyRef& key);
     void delete_if_expired(const KeyRef& key);
     Stamp split_began() const;
+    const BlindWrite* blindness_over(std::string_view old) const;
     /// What the command sees of the key: nothing when it's absent, deleted or expired.
     std::optional<Value> visible(const KeyRef& key);
     std::string_view bytes_of(const KeyRef& key);  // of its cell; empty: none
@@ -175,11 +176,6 @@ class CellKeyspace final : public StoreKeyspace {
     std::vector<std::string> load_flushed(ShardId shard, std::optional<DbId> db);
 
     // ---- levels
-    /// True if the key has the running command's level, and isn't being switched.
-    bool has_own_level(std::string_view key) const;
-    bool all_have_own_level() const;
-    /// Why this node's copy can't answer for an undeclared key, as an error; empty if it can.
-    std::string_view refusal_of_own_copy(std::string_view key) const;
     bool trim_linearizable(const KeyRef& key);
     static bool is_due_for_trim(std::string_view heavy_cell);
 

@@ -30,13 +30,17 @@ class ActorHistory {
     std::optional<int64_t> known_since_ms_;  // whoever has left later is in left_ms_
 };
 
-/// Context entries whose actors aren't at work, last written under before a moment of cluster time.
+/// Context entries that were last written under before a moment of cluster time, and whose actors aren't at
+/// work or have begun a later entry.
 struct EndedBefore {
     std::vector<ActorId> at_work;  // in rising order
     int64_t before_ms = 0;
 
-    bool operator()(const Dot& entry) const {
-        return stamp_ms(entry.stamp) < before_ms && !std::ranges::binary_search(at_work, entry.actor);
+    bool operator()(const Dot& entry, const Context& context) const {
+        const auto next = std::ranges::upper_bound(context.entries, entry, entry_before);
+        const bool is_succeeded = next != context.entries.end() && next->actor == entry.actor;
+        return stamp_ms(entry.stamp) < before_ms &&
+               (is_succeeded || !std::ranges::binary_search(at_work, entry.actor));
     }
 };
 

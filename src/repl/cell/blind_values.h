@@ -14,7 +14,7 @@ namespace torc {
 bool is_blind_value(const Cell& cell, const Sibling& value);
 bool has_ordinary_value(const Cell& cell);
 /// The union of the blind values that are of the same kind as the value that shows; empty if there are none.
-/// The cell must be whole, and show a HyperLogLog or a filter.
+/// The cell must show a HyperLogLog or a filter, and have an ordinary value.
 std::string united_blind_values(const Cell& cell);
 
 }  // namespace torc

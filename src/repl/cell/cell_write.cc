@@ -103,11 +103,19 @@ void erase_provisional_expiries(Cell& cell) {
     erase_from(cell.expiries, [](const ExpirySibling& expiry) { return is_provisional(expiry.at_ms); });
 }
 
+bool is_union(const Sibling& value) {
+    return value.type == ValueType::bloom || hll::is_hyperloglog(value.bytes);
+}
+
+/// A hash that has ended with its last field gets no mark, since a new field would have kept it.
+void mark_end_of_key(Cell& cell, const CellView& expired, const Dot& dot) {
+    if (expired.key_expire_at_ms() != expired.expire_at_ms()) return;
+    forget_end_of_key(cell);
+    insert_expiry(cell, {dot, mark_of_end(expired.expire_at_ms())});
+}
+
 /// True if another node may be adding to the key without knowing its expiry.
 bool takes_additions(const Cell& cell) {
-    const auto is_union = [](const Sibling& value) {
-        return value.type == ValueType::bloom || hll::is_hyperloglog(value.bytes);
-    };
     return (!cell.collections.empty() && !read_string_head(cell)) ||
            std::ranges::any_of(cell.siblings, is_union);
 }
@@ -161,7 +169,12 @@ bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueT
 }  // namespace
 
 void replace_expiries(Cell& cell, const ExpirySibling& expiry) {
-    is_provisional(expiry.at_ms) ? erase_provisional_expiries(cell) : clear_expiries(cell);
+    if (is_provisional(expiry.at_ms))
+        erase_from(cell.expiries, [&expiry](const ExpirySibling& other) {
+            return is_provisional(other.at_ms) && same_entry(other.dot, expiry.dot);
+        });
+    else
+        clear_expiries(cell);
     insert_expiry(cell, expiry);
 }
 
@@ -193,8 +206,9 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
     if (winning_value(cell) == nullptr) clear_expiries(cell);  // they were those of a deleted key
     const Dot dot = issue_dot(cell, stamp);
     const bool keeps_values = stamp.adds_blindly() && stamp.blind->keeps_values;
-    erase_from(cell.siblings,
-               [&](const Sibling& other) { return !keeps_values || is_blind_value(cell, other); });
+    erase_from(cell.siblings, [&](const Sibling& other) {
+        return !keeps_values || other.type != type || !is_union(other) || is_blind_value(cell, other);
+    });
     cell.collections.clear();
     insert_sibling(cell, {dot, false, value, {cell.totals.begin(), cell.totals.end()}, type});
     replace_expiries(cell, {dot, at_ms});
@@ -241,13 +255,10 @@ bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,
 void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool has_expired) {
     Cell cell = decode_valid_cell(old);
     const Dot dot = issue_dot(cell, stamp);
-    if (!has_expired || !takes_additions(cell)) {
+    if (!has_expired || !takes_additions(cell))
         clear_expiries(cell);
-    } else if (const int64_t at_ms = shown_expiry(effective_expiry(cell));
-               stamp.split_began != 0 && at_ms != kNoExpiry && !mutant("end-of-key-unmarked")) {
-        forget_end_of_key(cell);
-        insert_expiry(cell, {dot, mark_of_end(at_ms)});
-    }
+    else if (stamp.split_began != 0 && !mutant("end-of-key-unmarked"))
+        mark_end_of_key(cell, CellView::of_valid(old), dot);
     cell.collections.clear();
     forget_strings(cell, dot);
     encode_cell(out, cell);

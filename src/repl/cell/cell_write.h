@@ -19,7 +19,8 @@ Dot issue_dot(Cell& cell, WriteStamp stamp);
 /// Removes the mark of when the key last expired (provisional_expiry.h).
 void forget_end_of_key(Cell& cell);
 
-/// Replaces the cell's expiries, except that mark. A provisional expiry replaces only provisional ones.
+/// Replaces the cell's expiries, except that mark. A provisional expiry replaces only its writer's last one,
+/// because the others still identify their writers' additions.
 void replace_expiries(Cell& cell, const ExpirySibling& expiry);
 
 /// Applies a collection's write to the rest of the cell: it removes strings, and sets the expiry if that

@@ -149,15 +149,15 @@ bool may_have_expired_additions(const Cell& cell) {
 }
 
 bool is_expired_addition(const Cell& cell, const Dot& dot) {
-    const auto ends_it = [&dot](const ExpirySibling& mark) {
+    const auto end = std::ranges::find_if(cell.expiries, [&dot](const ExpirySibling& mark) {
         return marks_end(mark.at_ms) && stamp_ms(dot.stamp) < time_of_end(mark.at_ms);
-    };
-    // A blind SET has replaced the expiry for what its writer has added since.
-    const auto is_own_set = [&dot](const ExpirySibling& mark) {
-        return marks_overwrite(mark.at_ms) && same_entry(mark.dot, dot);
-    };
-    return std::ranges::any_of(cell.expiries, ends_it) && has_added_blindly(cell, dot) &&
-           std::ranges::none_of(cell.expiries, is_own_set);
+    });
+    if (end == cell.expiries.end() || !has_added_blindly(cell, dot)) return false;
+    // The writer may have replaced that expiry, by a blind SET or where all writes count as blind.
+    return std::ranges::none_of(cell.expiries, [&](const ExpirySibling& own) {
+        const bool is_later = own.at_ms == kNoExpiry || own.at_ms > time_of_end(end->at_ms);
+        return same_entry(own.dot, dot) && is_later && !is_provisional(own.at_ms) && !marks_end(own.at_ms);
+    });
 }
 
 const Sibling* winning_value(const Cell& cell) {
@@ -250,7 +250,7 @@ std::string_view concatenated_filters(const Cell& cell) {
 }
 
 size_t drop_lowest_values(Cell& cell, size_t max) {
-    max = std::max<size_t>(max, 1);
+    max = max > 1 && are_racing_hyperloglogs(cell) ? SIZE_MAX : std::max<size_t>(max, 1);
     // A record and a message hold 4 GB. This is 100 of the largest values that bus version 9 takes.
     constexpr size_t kMaxBytes = size_t{3200} << 20;
     size_t bytes = 0;

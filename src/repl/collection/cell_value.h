@@ -44,6 +44,7 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value);
 
 /// Keeps the `max` (at least one) latest values and tells how many went, their expiries with them:
 /// covered by the context they are gone for every copy. Deletes and Bloom filters stay, and don't count.
+/// Racing HyperLogLogs stay too, unless `max` is 1.
 /// If the siblings would outgrow a record, more values go, and then the lowest ranked filters.
 size_t drop_lowest_values(Cell& cell, size_t max);
 

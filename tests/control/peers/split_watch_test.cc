@@ -27,13 +27,13 @@ class SplitWatchTest : public testing::Test {
         for (const int64_t end_ms = now_ms_ + ms; now_ms_ < end_ms;) {
             now_ms_ += 100;
             for (const NodeId id : heard) watch_.on_message(id, now_ms_);
-            began = watch_.on_tick(topology_, 1, static_cast<Stamp>(now_ms_), now_ms_);
+            began = watch_.on_tick(topology_, static_cast<Stamp>(now_ms_), now_ms_);
         }
         return began;
     }
 
     Topology topology_;
-    SplitWatch watch_{0};
+    SplitWatch watch_{1, "here", 0};
     int64_t now_ms_ = 0;
 };
 
@@ -53,6 +53,14 @@ TEST_F(SplitWatchTest, ASplitBeginsAnewWhenItGrowsOrRecurs) {
     EXPECT_EQ(hear_for(1000, {4, 5}), 4300U);
     EXPECT_EQ(hear_for(SplitWatch::kAfterHealingMs - 100, {2, 3, 4, 5}), 4300U);
     EXPECT_EQ(hear_for(100, {2, 3, 4, 5}), 0U);
+}
+
+TEST_F(SplitWatchTest, ASplitWithinItsDatacenterCounts) {
+    RingState ring = topology_.ring->state();
+    for (const NodeId id : {6, 7, 8}) ring = *finish_move(*begin_join(ring, {id, "there", "r", 16}));
+    topology_.ring = std::make_shared<const RingTable>(ring);
+    EXPECT_EQ(hear_for(1000, {2, 3, 4, 5}), 0U);
+    EXPECT_NE(hear_for(1000, {2, 3}), 0U);
 }
 
 TEST_F(SplitWatchTest, ItsOwnPauseIsNoSplit) {

@@ -9,6 +9,7 @@
 #include "repl/versions/cell_codec.h"
 #include "tests/repl/cell_fixture.h"
 #include "types/elements.h"
+#include "types/hyperloglog.h"
 
 namespace torc {
 namespace {
@@ -94,6 +95,23 @@ TEST_F(ProvisionalExpiry, KeepsItsValueBehindACounter) {
     EXPECT_EQ(a.get(), "8");
     EXPECT_EQ(a.view().values(), (std::vector<std::string>{"8", "added"}));
     EXPECT_EQ(a.view().value_types().size(), 2U);
+}
+
+TEST_F(ProvisionalExpiry, ItsHyperLogLogShowsUnitedWithTheOrdinaryOne) {
+    const auto sketch_of = [](std::string_view item) {
+        std::string sketch = hll::empty();
+        hll::raise(sketch, hll::mark_of(item), 3000);
+        return sketch;
+    };
+    b.set("hidden");
+    a.set(sketch_of("old"));
+    exchange(a, b);
+    const BlindWrite addition{.at_ms = kAddedMs, .keeps_values = true};
+    std::string first, second, merged, scratch;
+    write_value(first, a.cell, {a.actor, ++clock, &addition}, sketch_of("x"), kNoExpiry);
+    write_value(second, b.cell, {b.actor, ++clock, &addition}, sketch_of("y"), kNoExpiry);
+    ASSERT_EQ(merge_cells(merged, first, second, 2), Merged::joined);
+    EXPECT_EQ(hll::count(CellView::of_valid(merged).value(scratch)), 3U);
 }
 
 TEST_F(ProvisionalExpiry, CannotBeSetByAClient) {

@@ -1,7 +1,6 @@
 #include "node/leaderless/cleanup/trimmer.h"
 
 #include <algorithm>
-#include <functional>
 
 #include "base/config/config.h"
 #include "base/mutant.h"
@@ -133,7 +132,9 @@ bool Trimmer::is_worth_asking(const std::string& key, const EndedBefore& ended) 
     if (!peers_.plans.is_preferred_coordinator(shard) || !peers_.own_copy.is_trusted(shard) ||
         copy_.read(key, cell) != ExchangeCopy::Read::found)
         return false;
-    return std::ranges::count_if(CellView::parse(cell)->context().entries, std::cref(ended)) >= kWorthAsking;
+    const Context context = CellView::parse(cell)->context();
+    const auto has_ended = [&](const Dot& entry) { return ended(entry, context); };
+    return std::ranges::count_if(context.entries, has_ended) >= kWorthAsking;
 }
 
 void Trimmer::start(std::string key, const EndedBefore& ended) {

@@ -100,6 +100,20 @@ TEST_F(Trims, ALongContextOfEndedActorsIsCutToWhatIsAtWork) {
     expect_recount(*node->core().store, core());
 }
 
+TEST_F(Trims, TheEntriesOfEarlierSplitsGoWhileTheirActorIsAtWork) {
+    begin();
+    for (int split = 0; split < 6; ++split) {
+        core().split_began = core().stamps.last() + 1;
+        write("INCR " + key_);
+    }
+    clock.advance_ms(61'000);
+    write("SET " + key_ + " w");
+    const std::string before = mine();
+    ASSERT_EQ(listed_entries(before), 6U);
+    ASSERT_TRUE(asked(before, before));
+    EXPECT_EQ(listed_entries(mine()), 1U);
+}
+
 TEST_F(Trims, AnOwnerThatLagsBehindHinders) {
     begin();
     receive(old_cell(10));
