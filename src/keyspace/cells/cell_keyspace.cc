@@ -327,8 +327,8 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
                              int64_t expire_at_ms, std::optional<std::string_view> incremented) {
     const KeyRef at = ref(key);
     if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, incremented.has_value());
-    if (__builtin_expect(split_began() != 0, 0) && !given_stamp)
-        delete_if_expired(at);  // which marks the key's end
+    // The deletion marks the key's end, for the blind additions that may still arrive.
+    if (__builtin_expect(split_began() != 0, 0) && !given_stamp) delete_if_expired(at);
     const bool keeps_values = run_.blind && run_.blind->keeps_values;
     const std::string_view old = bytes_of(at);
     const bool overwrites = !old.empty();

@@ -2,8 +2,7 @@
 // version, and applies only to that. So a context never covers a write whose predecessors are missing (the
 // causal delta-merging condition of Almeida, Shoker and Baquero 2018).
 //
-//   [0x50, or 0x51 during a split][dot 24][digest before 8][digest after 8][varint: the key's expiry plus
-//   one][changes]
+//   [form 1][dot 24][digest before 8][digest after 8][varint: the key's expiry plus one][changes]
 //
 // A change is its kind and then, with texts as a varint length and bytes:
 //
@@ -35,7 +34,7 @@
 
 namespace torc {
 
-/// The first byte of a delta, and its flag. No cell begins with them.
+/// The first byte of a delta, and its flag for CellDelta::is_in_split. No cell begins with them.
 inline constexpr uint8_t kDeltaForm = 0x50, kDeltaInSplit = 0x01;
 inline bool is_delta(std::string_view cell) {
     return !cell.empty() && (static_cast<uint8_t>(cell.front()) & ~kDeltaInSplit) == kDeltaForm;
