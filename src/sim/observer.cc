@@ -574,12 +574,18 @@ void Observer::check_pruning(Watched& key, const Cell& cell, unsigned machine) {
     if (cell.floor <= key.floor) return;
     key.floor = cell.floor;
     const auto topology = cluster_.machine(machine).process->cluster().topology();
-    for (const Dot& entry : copy(key, machine).context().entries) {
+    const Context& before = copy(key, machine).context();
+    for (const Dot& entry : before.entries) {
         if (!has_retired({cell.context.data(), cell.context.size()}, cell.floor, entry)) continue;
         for (const NodeId id : keepers(*topology->ring, key)) {
             if (machine_of(id) < 0) continue;
             const auto owner = static_cast<unsigned>(machine_of(id));
-            const bool is_running = can_look(owner) && at(owner).actor == entry.actor;
+            const auto is_its_next = [&](const Dot& later) {
+                return later.actor == entry.actor && later.birth > entry.birth &&
+                       copy(key, owner).ever_covered({later.actor, later.birth, later.birth});
+            };
+            const bool is_running = can_look(owner) && at(owner).actor == entry.actor &&
+                                    std::ranges::none_of(before.entries, is_its_next);
             if (is_running || !copy(key, owner).ever_covered(entry))
                 return fail(fmt::format("machine {} prunes {} of {}, which machine {} {}", machine, show(entry),
                                         key.name, owner, is_running ? "may continue" : "never had"));
