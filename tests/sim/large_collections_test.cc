@@ -430,6 +430,22 @@ TEST_F(LargeCollections, PagesOnDiskAreReadAndDamagedOnesComeFromTheOthers) {
     EXPECT_EQ(on_all("HGET {0} f78"), "$3\r\nnew\r\n");
 }
 
+TEST_F(LargeCollections, AReplicaCatchesUpOverAHeadWhoseKeyIsUnreadable) {
+    begin();
+    fill("'HSET', k, 'f' .. i, 'value' .. i .. '.'");
+    call(2, "CONFIG SET maxmemory 1");
+    cluster_.run_for(5 * kS);
+    call(2, "CONFIG SET maxmemory 0");
+    ASSERT_EQ(cell(2), "");
+    rot(2, key_);
+    cut_off(2);
+    ASSERT_EQ(call(0, "HSET {0} f1 new"), ":0\r\n");
+    cluster_.net.heal();
+    calm_down();
+    EXPECT_TRUE(is_paged_cell(cell(2)));
+    EXPECT_THAT(on_all("HVALS {0}"), StartsWith("*8000\r\n"));
+}
+
 TEST_F(LargeCollections, CopiesHavePagesOfTheirOwn) {
     begin();
     fill(

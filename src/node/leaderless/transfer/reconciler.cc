@@ -88,7 +88,11 @@ class Reconciler::Op final : public BusOp {
 
     bool compare(std::string_view reply) {
         const auto cells = raw_reply(reply);
-        if (!cells) return fail();
+        if (!cells) {
+            // A record that is too damaged to show its key stays in the index until a whole cell replaces it.
+            both_lack_ = false;
+            return reply.starts_with("-CORRUPT") && !theirs_.empty() ? pull(0) : fail();
+        }
         const std::string mine = first_cell(*cells);
         digest_ = cell_digest(mine);
         if (digest_ == cell_digest(theirs_)) return succeed();
