@@ -244,7 +244,7 @@ add_executable(vopr src/sim/vopr.cc)
 target_link_libraries(vopr PRIVATE torc_sim_cluster ${TORC_ALLOCATOR_LIBRARY})
 if(TORC_MUTANTS)
   # Only these include base/mutant.h. The compiler cache has the other libraries from the release build.
-  set_property(TARGET torc_cluster torc_consensus torc_repl torc_keyspace torc_node torc_sim_cluster vopr
+  set_property(TARGET torc_cluster torc_consensus torc_repl torc_keyspace torc_control torc_node torc_sim_cluster vopr
     APPEND PROPERTY COMPILE_DEFINITIONS TORC_MUTANTS)
 endif()
 
