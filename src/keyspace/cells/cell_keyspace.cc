@@ -26,6 +26,7 @@
 #include "repl/cell/cell_patch.h"
 #include "repl/cell/cell_trim.h"
 #include "repl/cell/paged_string.h"
+#include "repl/collection/cell_value.h"
 #include "repl/paged/delta_replay.h"
 #include "repl/paged/paged_join.h"
 #include "repl/versions/cell_codec.h"
@@ -376,14 +377,11 @@ std::string_view CellKeyspace::countable(const KeyRef& key) {
 
 /// Where a key keeps only one value, a merge would drop the older HyperLogLog. Filters always stay.
 std::optional<std::string_view> CellKeyspace::open_blind_additions(std::string_view key) {
-    const KeyRef at = ref(key);
-    const bool may_have_two =
-        run_.siblings.most(key) > 1 || CellView::of_valid(bytes_of(at)).type() == ValueType::bloom;
-    if (!may_have_two || !has_ordinary_value(decode_valid_cell(bytes_of(at))) ||
-        mutant("deleted-items-return"))
-        return std::nullopt;
+    const Cell cell = decode_valid_cell(bytes_of(ref(key)));
+    const bool may_have_two = run_.siblings.most(key) > 1 || winning_value(cell)->type == ValueType::bloom;
+    if (!may_have_two || !has_ordinary_value(cell) || mutant("deleted-items-return")) return std::nullopt;
     run_.blind->keeps_values = true;
-    return shown_.emplace_back(united_blind_values(decode_valid_cell(bytes_of(at))));
+    return shown_.emplace_back(united_blind_values(cell));
 }
 
 void CellKeyspace::add(std::string_view key, int64_t amount, std::string_view result, int64_t expire_at_ms) {
