@@ -118,10 +118,12 @@ class Keyspace {
     // ---- concurrent versions. A plain keyspace has one value of each key, and the empty context.
     /// All values that the key has. A key that isn't there may still have a context: that of its tombstone.
     virtual Siblings siblings(std::string_view key);
-    /// For a blind addition to a HyperLogLog or filter that exists (repl/cell/blind_values.h). Returns the
+    /// For a blind addition to a HyperLogLog or filter (repl/cell/blind_values.h). Returns this node's
     /// earlier blind additions as a value, or "" if there are none. The command then puts only those and its
-    /// own. If it returns nothing, the command changes the key's value as usual.
-    virtual std::optional<std::string_view> open_blind_additions(std::string_view /*key*/) {
+    /// own, and lists its items in the BlindWrite. If it returns nothing, the command changes the key's value
+    /// as usual.
+    virtual std::optional<std::string_view> open_blind_additions(std::string_view /*key*/,
+                                                                 ValueType /*type*/) {
         return std::nullopt;
     }
     /// The command pushes to the front of a list. Equal elements may hide that from a comparison.

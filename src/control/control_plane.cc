@@ -66,9 +66,9 @@ ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, c
              .membership = Membership(facts_of(settings, cluster.actor, clock.wall_ms()), {},
                                       settings.random_seed ^ 0x5eed0002),
              .links = ControlLinks(cluster.counters, {settings.sentinel_port, settings.cluster_client_port}),
-             .keeper = RingKeeper(disk, settings.directory, clock, cluster.self, settings.random_seed ^ 0x5eed0001,
-                                  [this] { on_ring_adopted(); })},
-      database_gate_(disk, settings.directory, cluster.self),
+             .keeper = RingKeeper(disk, settings.directory, clock, cluster.self,
+                                  settings.random_seed ^ 0x5eed0001, [this] { on_ring_adopted(); })},
+      version_gate_(disk, settings.directory, cluster.self),
       member_file_(disk, settings.directory, "cluster-members"),
       handoff_file_(disk, settings.directory, "cluster-handoffs"),
       order_file_(disk, settings.directory, cluster.self) {
@@ -139,7 +139,7 @@ void ControlPlane::learn_own_host(const BusLink& link) {
 void ControlPlane::on_link_up(BusLink& link) {
     state_.links.on_link_up(link, state_.clock.wall_ms());
     learn_own_host(link);
-    database_gate_.on_link_up(link.peer(), link.version());
+    version_gate_.on_link_up(link.peer(), link.version());
     clock_sync_.on_link_up(link.peer(), link.version());
     state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
     if (!begun_) return;
@@ -161,7 +161,7 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     const NodeId from = link.peer();
     const std::string_view body = payload.substr(1);
     // The announcement comes only once per link, so a node that is still loading must hear it too.
-    if (what == ControlFrame::databases_enabled) database_gate_.on_announcement(from);
+    if (what == ControlFrame::databases_enabled) version_gate_.on_announcement(from, body);
     changed_ |= what == ControlFrame::cluster_client_port;  // the topology has it, for redirects
     if (what == ControlFrame::sentinel_port || what == ControlFrame::cluster_client_port)
         return state_.links.on_port(from, what, body);
@@ -246,7 +246,7 @@ void ControlPlane::on_tick() {
     state_.links.keep(state_.membership);
     cluster_.scans_within_slots.store(state_.links.all_speak(kBusVersionScanPositions, state_.ring(), cluster_.self));
     cluster_.members_have_transactions.store(state_.links.all_speak(kBusVersionTransactions, state_.ring(), cluster_.self));
-    tend_databases();
+    tend_common_version();
     report_disk();
     joiner_.on_tick();
     driver_.on_tick();
@@ -264,7 +264,7 @@ void ControlPlane::on_tick() {
         save_members();
     }
     member_file_.poll(*host_, ms);
-    database_gate_.file().poll(*host_, ms);
+    version_gate_.file().poll(*host_, ms);
 }
 
 void ControlPlane::tick_clock(Membership::Now at) {
@@ -272,10 +272,12 @@ void ControlPlane::tick_clock(Membership::Now at) {
     state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
 }
 
-void ControlPlane::tend_databases() {
-    cluster_.databases_enabled.store(database_gate_.decide(state_.ring()));
-    for (const NodeId peer : database_gate_.take_peers_to_tell(state_.ring()))
-        state_.links.send(peer, ControlFrame::databases_enabled, {});
+void ControlPlane::tend_common_version() {
+    const uint16_t version = version_gate_.decide(state_.ring());
+    cluster_.databases_enabled.store(version >= kBusVersionDatabases);
+    cluster_.members_read_origins.store(version >= kBusVersionOrigins);
+    for (const NodeId peer : version_gate_.take_peers_to_tell(state_.ring()))
+        state_.links.send(peer, ControlFrame::databases_enabled, version_gate_.announcement());
 }
 
 void ControlPlane::report_disk() {
@@ -428,7 +430,7 @@ uint64_t ControlPlane::doubted_in(const Member& member) {
 
 void ControlPlane::publish() {
     changed_ = false;
-    tend_databases();
+    tend_common_version();
     auto topology = std::make_shared<Topology>();
     const RingState& ring = state_.ring();
     topology->ring = table_;

@@ -21,11 +21,11 @@
 #include "control/peers/backing.h"
 #include "control/peers/busy_watch.h"
 #include "control/peers/clock_sync.h"
-#include "control/peers/database_gate.h"
 #include "control/peers/disk_reports.h"
 #include "control/peers/own_absence.h"
 #include "control/peers/step_down.h"
 #include "control/peers/take_over.h"
+#include "control/peers/version_gate.h"
 #include "control/ring/handoff_tracker.h"
 #include "control/ring/order_file.h"
 #include "control/ring/ring_driver.h"
@@ -98,7 +98,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void begin();
     void learn_own_host(const BusLink& link);
     void tick_clock(Membership::Now at);
-    void tend_databases();
+    void tend_common_version();
     void send_script_kills();
     void report_disk();
     void request_keys();
@@ -126,7 +126,7 @@ class ControlPlane final : public BusControl, public BusUser {
     ClusterCore& cluster_;
     ControlState state_;
     std::shared_ptr<const RingTable> table_;  // of state_.ring(); the published one may be older
-    DatabaseGate database_gate_;
+    VersionGate version_gate_;
     BackgroundFile member_file_;  // tells a restarted node its peers' addresses
     std::string saved_addresses_;
     HandoffTracker handoffs_;

@@ -221,7 +221,9 @@ void Observer::note_cell(Watched& key, const Cell& cell, unsigned machine, bool 
         if (sibling.nil) {
             note(key, "value", sibling.dot, "nil", machine);
         } else {
-            note(key, "value", sibling.dot, "=" + std::string(sibling.bytes), machine);
+            // A merge may rebuild a blind value without its expired items.
+            if (sibling.log.empty())
+                note(key, "value", sibling.dot, "=" + std::string(sibling.bytes), machine);
             if (key.values.contains(sibling.bytes)) continue;
             const int64_t unasked = just_now ? unasked_since(key, sibling.dot, machine) : INT64_MAX;
             key.values[std::string(sibling.bytes)] = {.dot = sibling.dot,

@@ -41,6 +41,7 @@ struct PagedCopy {
         shares.elements.journal = &recorder;
         const std::string record = command(*view.plain_value(), &shares.elements);
         if (increments) recorder.mark_increment();
+        stamp.increments = increments;
         if (view.type() == ValueType::stream)
             recorder.compare_streams(StreamValue(*view.plain_value(), &shares.elements),
                                      StreamValue(record, &shares.elements));
@@ -147,7 +148,7 @@ inline std::string written_whole(const std::string& cell, WriteStamp stamp, cons
     std::string out;
     const std::string name = step.name();
     write_record(out, cell, stamp, step.type, step(cell.empty() ? "" : *view_of(cell).plain_value(), nullptr),
-                 kNoExpiry, step.increments() ? Incremented(name) : std::nullopt);
+                 kNoExpiry, step.increments() ? std::optional<std::string_view>(name) : std::nullopt);
     return out;
 }
 

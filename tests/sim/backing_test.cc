@@ -315,6 +315,77 @@ TEST_P(ThreeBackers, AFlushThatIsSentAgainIsAnsweredOnlyWhenItsFirstAttemptCanNo
 
 INSTANTIATE_TEST_SUITE_P(Backing, ThreeBackers, testing::Values("auto", "one"));
 
+/// The parameter is the number of other elements. Hundreds are kept in pages, and thousands are compared
+/// range by range.
+class RunningTotals : public BackedCluster, public testing::WithParamInterface<int> {
+  protected:
+    RunningTotals() : BackedCluster(3) {
+        for (unsigned machine = 0; machine < cluster_.size(); ++machine) core(machine).least_paged = 512;
+        std::string fields = "HSET {t}hash", members = "ZADD {t}zset";
+        for (int i = 0; i < GetParam(); ++i) {
+            fields += fmt::format(" other-field-{} 1", i);
+            members += fmt::format(" 1 other-member-{}", i);
+        }
+        ask(connect(a_), {fields, members});
+    }
+    /// Each type has the elements `set`, `removed` and `kept`.
+    static std::vector<std::string> increments(int amount) {
+        std::vector<std::string> commands;
+        for (const char* const name : {"set", "removed", "kept"}) {
+            commands.push_back(fmt::format("HINCRBY {{t}}hash {} {}", name, amount));
+            commands.push_back(fmt::format("ZINCRBY {{t}}zset {} {}", amount, name));
+        }
+        return commands;
+    }
+    void run(unsigned machine, const std::vector<std::string>& commands) {
+        for (const std::string& command : commands)
+            ASSERT_THAT(ask(machine, command), testing::Not(StartsWith("-"))) << command;
+    }
+    void cut_off_first_replica_during(const std::vector<std::string>& commands) {
+        cluster_.run_for(kS);
+        isolate(a_);
+        std::vector<Reply> replies;
+        for (const std::string& command : commands) replies.push_back(send(a_, kLane, command));
+        cluster_.run_for(5 * kS);
+        for (const Reply& reply : replies) ASSERT_THAT(*reply, StartsWith("-INDOUBT"));
+    }
+    void heal_and_expect(const std::string& set_removed_kept) {
+        cluster_.net.heal();
+        settle();
+        expect_everywhere("HMGET {t}hash set removed kept", "*3\r\n" + set_removed_kept);
+        expect_everywhere("ZMSCORE {t}zset set removed kept", "*3\r\n" + set_removed_kept);
+    }
+
+    const std::vector<std::string> resets_ = {"HSET {t}hash set 100", "ZADD {t}zset 100 set",
+                                              "HDEL {t}hash removed", "ZREM {t}zset removed"};
+};
+
+TEST_P(RunningTotals, AnIncrementInDoubtUndoesNoLaterWrite) {
+    run(a_, increments(5));
+    cut_off_first_replica_during(increments(1));
+    run(b_, resets_);
+    heal_and_expect(bulk("100") + "$-1\r\n" + bulk("6"));
+}
+
+TEST_P(RunningTotals, AnIncrementInDoubtBringsNoDeletedKeyBack) {
+    run(a_, increments(5));
+    cut_off_first_replica_during(increments(1));
+    run(b_, {"DEL {t}hash {t}zset"});
+    heal_and_expect("$-1\r\n$-1\r\n$-1\r\n");
+}
+
+TEST_P(RunningTotals, AWriteInDoubtUndoesNoLaterIncrement) {
+    cut_off_first_replica_during({});
+    run(b_, increments(5));
+    heal_and_expect(bulk("5") + bulk("5") + bulk("5"));
+    ASSERT_TRUE(run_until(20 * kS, [this] { return is_current(a_); }));
+    cut_off_first_replica_during(resets_);
+    for (int i = 0; i < 2; ++i) run(b_, increments(1));
+    heal_and_expect(bulk("102") + bulk("2") + bulk("7"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Backing, RunningTotals, testing::Values(1, 300, 3000));
+
 class FiveBackers : public BackedCluster {
   protected:
     FiveBackers() : BackedCluster(5) {}
@@ -586,6 +657,8 @@ TEST_P(StaleCopy, OnlyTheAdditionsAfterAnExpiryOutliveIt) {
     cluster_.run_for(20 * kS);
     add_to_each_type(others_[1], "late");
     heal();
+    expect_everywhere("PFCOUNT {t}hll", ":1\r\n");
+    expect_everywhere("BF.EXISTS {t}bloom early", ":0\r\n");
     for (const char* const count :
          {"HLEN {t}hash", "SCARD {t}set", "ZCARD {t}zset", "LLEN {t}list", "XLEN {t}stream"})
         expect_everywhere(count, ":1\r\n");
@@ -651,6 +724,43 @@ TEST_F(FiveBackers, OnlyTheLossOfTwoMembersCountsAsASplit) {
     EXPECT_TRUE(sees_split());
     heal();
     EXPECT_TRUE(sees_split());
+}
+
+TEST_F(FiveBackers, ANodeThatRestartsCountsASplitWhoseHintsRemain) {
+    split(others_);
+    cluster_.run_for(5 * kS);
+    add_to_each_type(others_[0], "x");
+    cluster_.crash(c_);  // the hints stay until it has them
+    cluster_.crash(b_);
+    cluster_.net.heal();
+    cluster_.run_for(5 * kS);
+    ASSERT_TRUE(cluster_.start(b_));
+    cluster_.run_for(3 * kS);
+    EXPECT_NE(core(b_).split_began.load(), 0U);
+}
+
+TEST_F(FiveBackers, AnAdditionBringsNoItemsOfAnEarlierSplitBack) {
+    add_to_each_type(a_, "old");
+    for (const std::string item : {"first", "second"}) {
+        split_off_first_replica();
+        ASSERT_EQ(ask(b_, "DEL {t}hll {t}bloom"), ":2\r\n");
+        add_to_each_type(a_, item);
+        heal();
+        expect_everywhere("PFCOUNT {t}hll", ":1\r\n");
+    }
+    expect_everywhere("BF.MEXISTS {t}bloom old first second", "*3\r\n:0\r\n:0\r\n:1\r\n");
+}
+
+TEST_F(FiveBackers, AnAdditionBringsNoDeletedItemsBackWhereTheLastWriteWins) {
+    for (unsigned machine = 0; machine < cluster_.size(); ++machine)
+        ASSERT_EQ(ask(machine, "CONFIG SET sibling-policy lww"), kOk);
+    ASSERT_EQ(ask(connect(a_), {"PFADD {t}deleted a b", "PFADD {t}kept a b"}), ":1\r\n:1\r\n");
+    split_off_first_replica();
+    ASSERT_EQ(ask(b_, "DEL {t}deleted"), ":1\r\n");
+    ASSERT_EQ(ask(connect(a_), {"PFADD {t}deleted c", "PFADD {t}kept c"}), ":1\r\n:1\r\n");
+    heal();
+    expect_everywhere("PFCOUNT {t}deleted", ":1\r\n");
+    expect_everywhere("PFCOUNT {t}kept", ":3\r\n");
 }
 
 TEST_F(FiveBackers, AnAdditionOnASideWithoutTheKeyHidesNoOtherType) {

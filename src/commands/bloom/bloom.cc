@@ -56,6 +56,7 @@ bool add_item(Call& call, FoundBloom& found, std::string_view item) {
                                 : "ERR non scaling filter is full");
         return false;
     }
+    if (call.blind != nullptr) call.blind->elements.push_back(item);
     found.is_changed |= added == Added::added;
     call.reply.boolean(added == Added::added && !is_known);
     return true;

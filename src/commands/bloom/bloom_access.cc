@@ -34,6 +34,11 @@ BloomShape empty_last_layer(BloomShape shape) {
     return shape;
 }
 
+std::optional<std::string_view> open_blind_additions(Call& call) {
+    if (call.blind == nullptr) return std::nullopt;
+    return call.keys.open_blind_additions(call.args[1], ValueType::bloom);
+}
+
 }  // namespace
 
 std::optional<BloomFilter> open_bloom(Call& call, const Value& value) {
@@ -54,8 +59,7 @@ std::optional<FoundBloom> open_united_bloom(Call& call, const Value& value) {
 }
 
 std::optional<FoundBloom> open_bloom_to_add(Call& call, const Value& value) {
-    const auto additions =
-        call.blind != nullptr ? call.keys.open_blind_additions(call.args[1]) : std::nullopt;
+    const auto additions = open_blind_additions(call);
     if (!additions) return open_united_bloom(call, value);
     auto whole = open_bloom(call, value);
     if (!whole) return std::nullopt;
@@ -92,7 +96,8 @@ bool grow_bloom(Call& call, BloomFilter& filter) {
 }
 
 void store_bloom(Call& call, FoundBloom& found) {
-    if (!found.is_changed && call.blind == nullptr) return;
+    if (call.blind == nullptr ? !found.is_changed : call.blind->elements.empty()) return;
+    if (!found.whole) open_blind_additions(call);  // so a new filter is stored with the log of its items too
     page_bloom_if_large(call, found.filter, found.filter.shape().value_bytes());
     call.keys.put(call.args[1], ValueType::bloom, found.filter.finish(), found.expire_at_ms);
 }

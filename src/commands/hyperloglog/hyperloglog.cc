@@ -85,8 +85,10 @@ void pfadd(Call& call) {
     auto changed = value ? with_elements(call, value->bytes) : std::nullopt;
     if (!changed || !entry_fits(call, changed->size(), value->bytes.size())) return;
     const bool has_changed = !changed->empty();
-    if (call.blind != nullptr && value->exists) {
-        const std::string_view base = call.keys.open_blind_additions(key).value_or(value->bytes);
+    if (call.blind != nullptr && call.args.size() > 2) {
+        call.blind->elements.assign(call.args.begin() + 2, call.args.end());
+        const std::string_view base =
+            call.keys.open_blind_additions(key, ValueType::string).value_or(value->bytes);
         changed = with_elements(call, base);
         if (!changed) return;
         if (changed->empty()) changed = base;

@@ -10,12 +10,16 @@
 namespace torc {
 namespace {
 
-enum class BackingFrame : uint8_t { request = 1, answer = 2, older_member = 3 };
+enum class BackingFrame : uint8_t { request = 1, answer = 2, older_member = 3, split = 4 };
 
 constexpr int64_t kRequestEveryMs = 100;
 /// A report of an older member counts for this long.
 constexpr int64_t kOlderMemberMs = 1000;
 constexpr int64_t kLongestLeavingMs = 500;
+
+std::string encode_backing(BackingFrame without_fields) {
+    return {static_cast<char>(without_fields)};
+}
 
 std::string encode_backing(const BackingRequest& request) {
     WireWriter to;
@@ -93,7 +97,7 @@ bool Backing::choose_mode(const RingTable& ring, int64_t now_ms) {
     } else {
         cluster_.promises.turn_off();
         forgot_promises_ms_ = now_ms;
-        split_ = SplitWatch(cluster_.self, cluster_.datacenter, now_ms);
+        split_.forget_messages();
         cluster_.split_began.store(0, std::memory_order_relaxed);
     }
     inputs_ = {};
@@ -107,14 +111,12 @@ bool Backing::must_wait_to_promise(int64_t now_ms) const {
     return cluster_.promises.is_on() && now_ms < forgot_promises_ms_ + BackingPromises::kShortPromiseMs;
 }
 
-void Backing::report_older_member(const RingState& ring) {
-    if (!has_older_member(ring)) return;
-    for (const RingMember& member : ring.members)
-        if (links_.version(member.id) >= kSince)
-            outgoing_.push_back({member.id, std::string(1, static_cast<char>(BackingFrame::older_member))});
-}
-
 // ---- messages
+
+void Backing::tell_members(const RingState& ring, std::string_view message) {
+    for (const RingMember& member : ring.members)
+        if (links_.version(member.id) >= kSince) outgoing_.push_back({member.id, std::string(message)});
+}
 
 void Backing::on_message(NodeId from, std::string_view payload, int64_t now_ms) {
     WireReader reader(payload);
@@ -122,6 +124,7 @@ void Backing::on_message(NodeId from, std::string_view payload, int64_t now_ms) 
     const std::shared_ptr<const Topology> topology = cluster_.topology();
     if (kind == BackingFrame::older_member && topology->ring->is_member(from))
         off_until_ms_ = now_ms + kOlderMemberMs;
+    if (kind == BackingFrame::split) return split_.on_report();
     const Peer* const peer = topology->peer(from);
     if (!cluster_.promises.is_on() || peer == nullptr) return;
     split_.on_message(from, now_ms);
@@ -140,16 +143,27 @@ void Backing::advance(int64_t now_ms) {
         constexpr int64_t kTickJitterMs = 10;
         next_request_ms_ = now_ms + kRequestEveryMs - kTickJitterMs;
         view_.epoch = topology->ring->epoch();
-        report_older_member(topology->ring->state());
+        if (has_older_member(topology->ring->state()))
+            tell_members(topology->ring->state(), encode_backing(BackingFrame::older_member));
+        watch_splits(*topology, now_ms);
     }
     changed_ |= should_be_on(*topology->ring, now_ms) != cluster_.promises.is_on();
     if (!cluster_.promises.is_on()) return;
     refresh_view(*topology, now_ms);
     ask(coordinated() | still_leaving(*topology, now_ms), is_due, now_ms);
     answer(*topology, now_ms);
-    if (is_due)
-        cluster_.split_began.store(split_.on_tick(*topology, cluster_.stamps.last() + 1, now_ms),
-                                   std::memory_order_relaxed);
+}
+
+void Backing::watch_splits(const Topology& topology, int64_t now_ms) {
+    const Stamp next_stamp = cluster_.stamps.last() + 1;
+    const SplitWatch::Verdict verdict =
+        split_.on_tick(topology, cluster_.foreign_bytes(*topology.ring) != 0, next_stamp, now_ms);
+    for_each_shard(verdict.lost_replica, [&](ShardId shard) {
+        cluster_.cells[shard].replica_lost.store(next_stamp, std::memory_order_relaxed);
+    });
+    if (!cluster_.promises.is_on()) return;
+    cluster_.split_began.store(verdict.split_began, std::memory_order_relaxed);
+    if (verdict.must_report) tell_members(topology.ring->state(), encode_backing(BackingFrame::split));
 }
 
 // ---- as a coordinator

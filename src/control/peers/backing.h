@@ -55,7 +55,8 @@ class Backing {
 
     bool has_older_member(const RingState& ring) const;
     bool should_be_on(const RingTable& ring, int64_t now_ms) const;
-    void report_older_member(const RingState& ring);
+    void tell_members(const RingState& ring, std::string_view message);
+    void watch_splits(const Topology& topology, int64_t now_ms);
     void refresh_view(const Topology& topology, int64_t now_ms);
     ShardSet coordinated() const;
     ShardSet still_leaving(const Topology& topology, int64_t now_ms);

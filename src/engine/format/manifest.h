@@ -49,7 +49,8 @@ inline constexpr uint32_t kManifestWithPages = 2;
 /// 3: there may be page deltas and tables, which programs of version 2 would ignore.
 inline constexpr uint32_t kManifestWithDeltas = 3;
 /// 4: keys may have deltas too, which programs of version 3 would ignore.
-inline constexpr uint32_t kNewestManifest = 4;
+/// 5: cells may have origins and logs of blind additions, which programs of version 4 would take for damage.
+inline constexpr uint32_t kNewestManifest = 5;
 
 struct Manifest {
     uint32_t version = 1;

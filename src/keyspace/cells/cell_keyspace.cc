@@ -161,6 +161,18 @@ WriteStamp CellKeyspace::stamp(std::string_view old) {
             .pushes_to_front = run_.pushes_to_front};
 }
 
+WriteStamp CellKeyspace::stamp_for_elements(const KeyRef& key, std::string_view old, bool increments) {
+    WriteStamp next = stamp(old);
+    if (!increments) return next;
+    const ClusterCore& cluster = run_.cells->cluster();
+    next.increments = true;
+    // A write with a given stamp must have the same result whenever it is repeated.
+    next.may_use_origins = !given_stamp && cluster.members_read_origins.load(std::memory_order_relaxed);
+    if (next.may_use_origins && !mutant("increments-cross-cut"))
+        next.replica_lost = cluster.cells[key.shard()].replica_lost.load(std::memory_order_relaxed);
+    return next;
+}
+
 /// A node that has itself deleted the key during a split knows that its addition makes a new key.
 const BlindWrite* CellKeyspace::blindness_over(std::string_view old) const {
     const auto deletion = run_.blind->adds && split_began() != 0 ? CellView::parse(old) : std::nullopt;
@@ -340,7 +352,7 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
         ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
     const bool wants_edit = old.size() >= cluster.least_patched / kEditedFraction && old.size() <= kMostEdited;
     edit_.clear();
-    const WriteStamp next = stamp(old);
+    const WriteStamp next = stamp_for_elements(at, old, incremented.has_value());
     if (keeps_values)
         write_value(out_, whole_of(at), next, bytes, expire_at_ms, type);
     else if (is_sibling_type(type))
@@ -375,13 +387,14 @@ std::string_view CellKeyspace::countable(const KeyRef& key) {
     return whole_of(key);
 }
 
-/// Where a key keeps only one value, a merge would drop the older HyperLogLog. Filters always stay.
-std::optional<std::string_view> CellKeyspace::open_blind_additions(std::string_view key) {
+std::optional<std::string_view> CellKeyspace::open_blind_additions(std::string_view key, ValueType type) {
+    const ClusterCore& cluster = run_.cells->cluster();
+    if (!cluster.members_read_origins.load() || mutant("deleted-items-return")) return std::nullopt;
     const Cell cell = decode_valid_cell(bytes_of(ref(key)));
-    const bool may_have_two = run_.siblings.most(key) > 1 || winning_value(cell)->type == ValueType::bloom;
-    if (!may_have_two || !has_ordinary_value(cell) || mutant("deleted-items-return")) return std::nullopt;
+    const Sibling* const own = own_blind_value(cell, cluster.actor, split_began(), type);
     run_.blind->keeps_values = true;
-    return shown_.emplace_back(united_blind_values(cell));
+    run_.blind->replaced_stamp = own == nullptr ? 0 : own->dot.stamp;
+    return own == nullptr ? std::string_view() : own->bytes;
 }
 
 void CellKeyspace::add(std::string_view key, int64_t amount, std::string_view result, int64_t expire_at_ms) {
@@ -780,8 +793,7 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     head.keep_digest();
     OpenedCell& opened = open(key, page_owner(ValueType::list, record)->collection);
     if (increments) opened.mark_increment();
-    WriteStamp write = stamp(head.bytes());
-    write.increments = increments;
+    const WriteStamp write = stamp_for_elements(key, head.bytes(), increments);
     const CellView next = opened.write(out_, patch_, head, write, record, expire_at_ms);
     store_head(key, opened.pages().all, head, next);
     run_.cells->note_delta(key, patch_);

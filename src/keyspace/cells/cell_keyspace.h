@@ -63,7 +63,7 @@ class CellKeyspace final : public StoreKeyspace {
     void add_decimal(std::string_view key, long double amount, std::string_view result,
                      int64_t expire_at_ms) override;
     Siblings siblings(std::string_view key) override;
-    std::optional<std::string_view> open_blind_additions(std::string_view key) override;
+    std::optional<std::string_view> open_blind_additions(std::string_view key, ValueType type) override;
     void note_push_to_front() override { run_.pushes_to_front = true; }
     bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
                          int64_t expire_at_ms) override;
@@ -146,6 +146,7 @@ class CellKeyspace final : public StoreKeyspace {
     std::string_view countable(const KeyRef& key);
     void delete_if_expired(const KeyRef& key);
     Stamp split_began() const;
+    WriteStamp stamp_for_elements(const KeyRef& key, std::string_view old, bool increments);
     const BlindWrite* blindness_over(std::string_view old) const;
     /// What the command sees of the key: nothing when it's absent, deleted or expired.
     std::optional<Value> visible(const KeyRef& key);

@@ -102,8 +102,8 @@ uint64_t ClusterDatabase::memory_usage(std::string_view key) {
     return cells_.memory_usage(name_of(key).view());
 }
 
-std::optional<std::string_view> ClusterDatabase::open_blind_additions(std::string_view key) {
-    return cells_.open_blind_additions(name_of(key).view());
+std::optional<std::string_view> ClusterDatabase::open_blind_additions(std::string_view key, ValueType type) {
+    return cells_.open_blind_additions(name_of(key).view(), type);
 }
 
 void ClusterDatabase::note_push_to_front() {

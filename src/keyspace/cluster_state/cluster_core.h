@@ -145,6 +145,7 @@ struct ShardCells {
     std::atomic<uint64_t> merges{0};           // changes that no command of this node has made
     std::atomic<int64_t> tombstone_bytes{0};   // of `bytes`
     std::atomic<int64_t> foreign_since_ms{0};  // since when there has been data of a shard that isn't ours
+    std::atomic<Stamp> replica_lost{0};        // see WriteStamp; set by control/peers/split_watch.h
     DatabaseSizes by_db;
     std::array<std::atomic<int64_t>, kSlotsPerShard> slot_keys{};  // `keys`, by slot % kSlotsPerShard
 };
@@ -176,8 +177,10 @@ class ClusterCore {
     ClusterCounters counters;
     /// The `databases` directive. Set before the data is loaded.
     unsigned databases = 1;
-    /// May clients use databases other than 0 (control/peers/database_gate.h)?
+    /// May clients use databases other than 0 (control/peers/version_gate.h)?
     std::atomic<bool> databases_enabled{false};
+    /// Every member is known to speak kBusVersionOrigins.
+    std::atomic<bool> members_read_origins{false};
     /// Every node understands a SCAN cursor with a position (cluster/wire/scan_cursor.h).
     std::atomic<bool> scans_within_slots{false};
     /// Every member is known to understand Coordinators::grown.

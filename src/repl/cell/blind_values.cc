@@ -1,32 +1,140 @@
 #include "repl/cell/blind_values.h"
 
 #include <algorithm>
+#include <map>
+#include <optional>
+#include <vector>
 
+#include "base/bytes/coding.h"
+#include "base/mutant.h"
 #include "repl/collection/cell_value.h"
-#include "repl/versions/provisional_expiry.h"
+#include "types/bloom/bloom_filter.h"
+#include "types/bloom/bloom_sizing.h"
+#include "types/bloom/bloom_union.h"
+#include "types/hyperloglog.h"
 
 namespace torc {
+namespace {
 
-bool is_blind_value(const Cell& cell, const Sibling& value) {
-    return std::ranges::any_of(cell.expiries, [&value](const ExpirySibling& expiry) {
-        return expiry.dot == value.dot && is_provisional(expiry.at_ms);
+struct LoggedItem {
+    static constexpr size_t kTimeBytes = 6;
+    std::string_view bytes;
+
+    static size_t size_for(ValueType type) { return kTimeBytes + (type == ValueType::bloom ? 16 : 2) + 1; }
+    /// A stamp has the milliseconds in its upper 6 bytes. The shift also drops the 2 bytes read beyond them.
+    Stamp stamp() const { return load_le<uint64_t>(bytes.data()) << 16; }
+    std::string_view hash() const { return bytes.substr(kTimeBytes, bytes.size() - kTimeBytes - 1); }
+    uint8_t rank() const { return static_cast<uint8_t>(bytes.back()); }
+};
+
+/// It ignores an incomplete last item, which only a damaged log has.
+template <class Visit>
+void visit_logged_items(ValueType type, std::string_view log, Visit visit) {
+    const size_t size = LoggedItem::size_for(type);
+    for (; log.size() >= size; log.remove_prefix(size)) visit(LoggedItem{log.substr(0, size)});
+}
+
+std::pair<std::string, uint8_t> hash_and_rank(ValueType type, std::string_view item) {
+    std::string hash;
+    if (type == ValueType::bloom) {
+        const BloomFilter::Hashes hashes = BloomFilter::Hashes::of(item);
+        append_le(hash, hashes.first);
+        append_le(hash, hashes.step);
+        return {hash, 0};
+    }
+    const hll::Mark mark = hll::mark_of(item);
+    append_le(hash, static_cast<uint16_t>(mark.index));
+    return {hash, mark.value};
+}
+
+std::string hyperloglog_of_log(std::string_view log) {
+    constexpr uint8_t kMaxRank = 63;
+    hll::Registers registers{};
+    visit_logged_items(ValueType::string, log, [&](const LoggedItem& item) {
+        uint8_t& rank = registers[load_le<uint16_t>(item.hash().data()) % hll::kRegisters];
+        rank = std::max(rank, std::min(item.rank(), kMaxRank));
     });
+    return hll::pack(registers, true, 0);
 }
 
-bool has_ordinary_value(const Cell& cell) {
-    return std::ranges::any_of(
-        cell.siblings, [&cell](const Sibling& value) { return !value.nil && !is_blind_value(cell, value); });
+/// The result begins with the first layer of `model`. It takes every item, since each was acknowledged.
+std::string filter_of_log(std::string_view log, std::string_view model) {
+    const auto before = BloomFilter::open(BloomBytes(model, nullptr));
+    if (!before) return std::string(model);
+    BloomLayer first = before->shape().layers.front();
+    first.items = 0;
+    BloomFilter filter(before->shape().expansion, before->shape().scales);
+    filter.add_layers({&first, 1});
+    visit_logged_items(ValueType::bloom, log, [&](const LoggedItem& item) {
+        const char* const hash = item.hash().data();
+        const BloomFilter::Hashes hashes{load_le<uint64_t>(hash), load_le<uint64_t>(hash + sizeof(uint64_t))};
+        if (filter.add(hashes) != BloomFilter::Added::full) return;
+        const auto larger =
+            filter.shape().scales ? next_bloom_layer(filter.shape(), kMaxUnitedBloomBytes) : std::nullopt;
+        filter.add_layers({larger ? &*larger : &first, 1});
+        filter.add(hashes);
+    });
+    return std::string(filter.finish());
 }
 
-std::string united_blind_values(const Cell& cell) {
-    const ValueType type = winning_value(cell)->type;
-    Cell blind = cell;
-    erase_from(blind.siblings,
-               [&](const Sibling& value) { return value.type != type || !is_blind_value(cell, value); });
-    if (are_racing_hyperloglogs(blind)) return united_hyperloglogs(blind);
-    std::string parts;
-    for (const Sibling& value : blind.siblings) parts += value.bytes;
-    return parts;
+/// Returns true if the value has changed.
+bool drop_expired_items(const Cell& cell, Sibling& value, Texts& texts) {
+    size_t expired_bytes = 0;
+    visit_logged_items(value.type, value.log, [&](const LoggedItem& item) {
+        if (is_expired_addition(cell, {value.dot.actor, value.dot.birth, item.stamp()}))
+            expired_bytes += item.bytes.size();
+    });
+    if (expired_bytes == 0 || mutant("expired-items-stay")) return false;
+    value.log.remove_prefix(expired_bytes);
+    value.bytes = texts.emplace_front(value.type == ValueType::bloom ? filter_of_log(value.log, value.bytes)
+                                                                     : hyperloglog_of_log(value.log));
+    return true;
+}
+
+}  // namespace
+
+const Sibling* own_blind_value(const Cell& cell, ActorId actor, Stamp split_began, ValueType type) {
+    const auto own = std::ranges::find_if(cell.siblings, [&](const Sibling& value) {
+        return !value.log.empty() && value.dot.actor == actor && value.dot.stamp >= split_began &&
+               value.type == type;
+    });
+    return own == cell.siblings.end() ? nullptr : &*own;
+}
+
+std::string log_after_additions(ValueType type, std::string_view log, std::span<const std::string_view> items,
+                                Stamp stamp) {
+    std::map<std::string, uint8_t, std::less<>> added;
+    for (const std::string_view item : items) {
+        const auto [hash, rank] = hash_and_rank(type, item);
+        added[hash] = std::max(added[hash], rank);
+    }
+    std::string next;
+    next.reserve(log.size() + added.size() * LoggedItem::size_for(type));
+    visit_logged_items(type, log, [&](const LoggedItem& item) {
+        const auto later = added.find(item.hash());
+        if (later == added.end() || later->second < item.rank()) next += item.bytes;
+    });
+    std::string time;
+    append_le(time, stamp_ms(stamp));
+    time.resize(LoggedItem::kTimeBytes);
+    for (const auto& [hash, rank] : added) next.append(time).append(hash).push_back(static_cast<char>(rank));
+    return next;
+}
+
+size_t logged_bytes(const Cell& cell) {
+    size_t bytes = 0;
+    for (const Sibling& value : cell.siblings) bytes += value.log.size();
+    return bytes;
+}
+
+bool drop_expired_additions(Cell& cell, Texts& texts) {
+    if (!may_have_expired_additions(cell)) return false;
+    const size_t before = cell.siblings.size();
+    erase_from(cell.siblings,
+               [&cell](const Sibling& value) { return !value.nil && is_expired_addition(cell, value.dot); });
+    bool has_changed = cell.siblings.size() != before;
+    for (Sibling& value : cell.siblings) has_changed |= drop_expired_items(cell, value, texts);
+    return has_changed;
 }
 
 }  // namespace torc

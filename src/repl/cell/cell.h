@@ -124,12 +124,12 @@ class CellView {
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
                  int64_t expire_at_ms, ValueType type = ValueType::string);
 /// The key becomes this collection. Elements that the old one has too stay what they are; so does the expiry,
-/// if it's the same. `incremented`: the element to which the write has added a number; what others add to it
-/// meanwhile counts, too. `edit`, if given, is replaced by the write's edit (cell_edit.h), or stays as it is
-/// if the write has none.
+/// if it's the same. `incremented_name`: the element to which the write has added a number; what others add
+/// to it meanwhile counts, too. `edit`, if given, is replaced by the write's edit (cell_edit.h), or stays as
+/// it is if the write has none.
 void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
                   std::string_view record, int64_t expire_at_ms,
-                  std::optional<std::string_view> incremented = {}, std::string* edit = nullptr);
+                  std::optional<std::string_view> incremented_name = {}, std::string* edit = nullptr);
 /// Elements that writers have incremented who have all ended (repl/cell/cell_trim.h) become plain ones. False, and `out`
 /// unspecified, when there are none.
 bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,

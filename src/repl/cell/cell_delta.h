@@ -34,10 +34,11 @@
 
 namespace torc {
 
-/// The first byte of a delta, and its flag for CellDelta::is_in_split. No cell begins with them.
-inline constexpr uint8_t kDeltaForm = 0x50, kDeltaInSplit = 0x01;
+/// The first byte of a delta, and its flags. No cell begins with them.
+inline constexpr uint8_t kDeltaForm = 0x50, kDeltaInSplit = 0x01, kDeltaKeepsOrigins = 0x02;
 inline bool is_delta(std::string_view cell) {
-    return !cell.empty() && (static_cast<uint8_t>(cell.front()) & ~kDeltaInSplit) == kDeltaForm;
+    return !cell.empty() &&
+           (static_cast<uint8_t>(cell.front()) & ~(kDeltaInSplit | kDeltaKeepsOrigins)) == kDeltaForm;
 }
 
 struct CellDelta {
@@ -45,7 +46,9 @@ struct CellDelta {
     uint64_t digest_before = 0, digest_after = 0;
     int64_t expire_at_ms = kNoExpiry;
     std::string_view changes;
-    bool is_in_split = false;  // see WriteStamp::split_began; needs bus version 11
+    // Both need bus version 11.
+    bool is_in_split = false;    // see WriteStamp::split_began
+    bool keeps_origins = false;  // its increment is an Increment::with_origin
 };
 /// Returns nothing if the header is malformed. The changes aren't checked.
 std::optional<CellDelta> read_delta(std::string_view bytes);

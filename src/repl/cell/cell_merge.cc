@@ -5,11 +5,12 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "repl/cell/blind_values.h"
 #include "repl/cell/cell.h"
-#include "repl/versions/cell_codec.h"
 #include "repl/collection/cell_value.h"
 #include "repl/collection/collected_cell.h"
 #include "repl/collection/collection.h"
+#include "repl/versions/cell_codec.h"
 
 namespace torc {
 namespace {
@@ -28,6 +29,17 @@ const Dot& dot_of(const T& part) {
     return part.dot;
 }
 
+/// Chooses between two copies of one write. Only a blind value can differ: a merge may have dropped its
+/// expired items, which leaves a shorter log.
+ExpirySibling& later_of(ExpirySibling& local, ExpirySibling& /*incoming*/, Difference& /*difference*/) {
+    return local;
+}
+Sibling& later_of(Sibling& local, Sibling& incoming, Difference& difference) {
+    difference.from_local |= incoming.log.size() < local.log.size();
+    difference.from_incoming |= local.log.size() < incoming.log.size();
+    return incoming.log.size() < local.log.size() ? incoming : local;
+}
+
 /// Siblings of values and of expiries: kept when both sides hold the dot, or the other doesn't cover it.
 template <class List>
 void merge_siblings(List& out, List& local, const Cell& local_cell, List& incoming, const Cell& incoming_cell,
@@ -35,8 +47,7 @@ void merge_siblings(List& out, List& local, const Cell& local_cell, List& incomi
     auto l = local.begin(), i = incoming.begin();
     while (l != local.end() || i != incoming.end()) {
         if (l != local.end() && i != incoming.end() && l->dot == i->dot) {
-            out.push_back(std::move(*l++));
-            ++i;
+            out.push_back(std::move(later_of(*l++, *i++, difference)));
         } else if (i == incoming.end() || (l != local.end() && l->dot < i->dot)) {
             const bool kept = !covers(incoming_cell, l->dot);
             if (kept) out.push_back(std::move(*l));
@@ -96,8 +107,9 @@ bool has_seen_all(const Cell& cell, const Cell& other) {
 void merge_collections(Cell& result, const Cell& local, const Cell& incoming, size_t most, size_t* dropped,
                        Difference& difference, std::vector<std::string>& bytes) {
     const auto of_type = [](const Cell& cell, char type) { return collection_of_type(cell, static_cast<ValueType>(type)); };
+    const bool may_have_expired = may_have_expired_additions(result);
     const auto ends = [&](const Cell& side, const Dot& dot) {
-        return covers(side, dot) || is_expired_addition(result, dot);
+        return covers(side, dot) || (may_have_expired && is_expired_addition(result, dot));
     };
     for (char type = static_cast<char>(ValueType::list); type <= static_cast<char>(ValueType::stream); ++type) {
         const CollectionSide mine{of_type(local, type), [&](const Dot& dot) { return ends(local, dot); }};
@@ -110,14 +122,6 @@ void merge_collections(Cell& result, const Cell& local, const Cell& incoming, si
         if (!joined.bytes.empty()) bytes.push_back(std::move(joined.bytes));
     }
     result.collections.assign(bytes.begin(), bytes.end());
-}
-
-/// Returns true if there were any.
-bool drop_expired_additions(Cell& cell) {
-    const size_t before = cell.siblings.size();
-    erase_from(cell.siblings,
-               [&cell](const Sibling& value) { return !value.nil && is_expired_addition(cell, value.dot); });
-    return cell.siblings.size() != before;
 }
 
 Merged take(std::string& out, std::string_view incoming, bool own) {
@@ -192,7 +196,8 @@ bool succeeds_across_deletion(std::string_view local, std::string_view incoming)
     const Cell& kept = !difference.from_local ? local : !difference.from_incoming ? incoming : result;
     TORC_CHECK(covers_context(kept, local) && covers_context(kept, incoming));  // Invariant 5
     TORC_CHECK(accounts_for(kept, local, incoming) && accounts_for(kept, incoming, local));  // Invariant 17
-    if (drop_expired_additions(result)) difference = {true, true};
+    Texts rebuilt;
+    if (drop_expired_additions(result, rebuilt)) difference = {true, true};
     if (const size_t gone = drop_lowest_values(result, max_siblings); gone != 0) {
         difference = {true, true};
         if (dropped != nullptr) *dropped += gone;

@@ -107,6 +107,19 @@ bool is_union(const Sibling& value) {
     return value.type == ValueType::bloom || hll::is_hyperloglog(value.bytes);
 }
 
+/// Removes the siblings that the write's blind value replaces, and returns its log.
+std::string make_room_for_blind_value(Cell& cell, const WriteStamp& stamp, ValueType type) {
+    const auto is_replaced = [&stamp](const Sibling& value) {
+        return value.dot.actor == stamp.actor && value.dot.stamp == stamp.blind->replaced_stamp;
+    };
+    const auto replaced = std::ranges::find_if(cell.siblings, is_replaced);
+    const std::string_view log = replaced == cell.siblings.end() ? "" : replaced->log;
+    erase_from(cell.siblings, [&](const Sibling& other) {
+        return other.type != type || !is_union(other) || is_replaced(other);
+    });
+    return log_after_additions(type, log, stamp.blind->elements, stamp.stamp);
+}
+
 /// A hash that has ended with its last field gets no mark, since a new field would have kept it.
 void mark_end_of_key(Cell& cell, const CellView& expired, const Dot& dot) {
     if (expired.key_expire_at_ms() != expired.expire_at_ms()) return;
@@ -152,10 +165,10 @@ bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueT
     if (!entry) return false;
     const NextWrite write{*entry, stamp.stamp, at_ms};
     const SingleChange change(type, cell->record, record, SingleChange::Source::own);
-    const bool increments = change.come && incremented == change.come->name;
-    if (edit_single(out, *cell, write, change, record, increments)) {
+    const Increment increment = change.come ? incremented.of(change.come->name) : Increment::none;
+    if (edit_single(out, *cell, write, change, record, increment)) {
         if (edit != nullptr && change.has_description())
-            write_edit(*edit, *cell, write, change, increments, out);
+            write_edit(*edit, *cell, write, change, increment, out);
         return true;
     }
     static thread_local std::string collection;
@@ -196,8 +209,8 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
                     .expiry_stamp = stamp.stamp,
                     .expire_at_ms = at_ms,
                     .value = value};
-    if (is_string && old.empty()) return write_plain(out, plain);
     const bool stays_plain = is_string && !stamp.adds_blindly();
+    if (stays_plain && old.empty()) return write_plain(out, plain);
     if (const auto present = read_plain(old); stays_plain && present && may_continue(*present, stamp)) {
         plain.dot.birth = present->dot.birth;
         return write_plain(out, plain);
@@ -205,24 +218,26 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
     Cell cell = decode_valid_cell(old);
     if (winning_value(cell) == nullptr) clear_expiries(cell);  // they were those of a deleted key
     const Dot dot = issue_dot(cell, stamp);
-    const bool keeps_values = stamp.adds_blindly() && stamp.blind->keeps_values;
-    erase_from(cell.siblings, [&](const Sibling& other) {
-        return !keeps_values || other.type != type || !is_union(other) || is_blind_value(cell, other);
-    });
+    std::string log;
+    if (stamp.adds_blindly() && stamp.blind->keeps_values)
+        log = make_room_for_blind_value(cell, stamp, type);
+    else
+        cell.siblings.clear();
     cell.collections.clear();
-    insert_sibling(cell, {dot, false, value, {cell.totals.begin(), cell.totals.end()}, type});
+    insert_sibling(cell, {dot, false, value, {cell.totals.begin(), cell.totals.end()}, type, log});
     replace_expiries(cell, {dot, at_ms});
     encode_cell(out, cell);
 }
 
 void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
-                  std::string_view record, int64_t expire_at_ms, std::optional<std::string_view> incremented,
-                  std::string* edit) {
+                  std::string_view record, int64_t expire_at_ms,
+                  std::optional<std::string_view> incremented_name, std::string* edit) {
     const int64_t at_ms = stored_expiry(expire_at_ms, stamp);
     // The cell alone tells the key's expiry.
     std::string without_expiry;
     if (type == ValueType::hash && hash_end(record)) record = without_expiry = with_key_expiry(record, kNoExpiry);
-    stamp.increments = incremented.has_value();
+    stamp.increments = incremented_name.has_value();
+    const Incremented incremented{increment_of(stamp), incremented_name.value_or("")};
     const bool is_whole = needs_whole_collection(type, stamp);
     if (!is_whole && write_next(out, old, stamp, type, record, at_ms, incremented, edit)) return;
     Cell cell = decode_valid_cell(old);

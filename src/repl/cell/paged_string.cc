@@ -31,7 +31,7 @@ std::optional<StringHead> read_string_head(const Cell& cell) {
 
 bool can_move_string_to_pages(const Cell& cell) {
     const Sibling* const value = winning_value(cell);
-    return value != nullptr && cell.siblings.size() == 1 && cell.collections.empty() &&
+    return value != nullptr && cell.siblings.size() == 1 && value->log.empty() && cell.collections.empty() &&
            !has_unseen(cell, value) && !hides_totals(cell);
 }
 

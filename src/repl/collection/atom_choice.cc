@@ -59,8 +59,12 @@ void AtomChoice::choose_one(std::span<const Atom> atoms) {
     if (atoms.size() == 1 && is_part(atoms[0])) return shown.push_back(atoms[0]);
     std::vector<Atom> stored, parts;
     for (const Atom& atom : atoms) (atom.role == Atom::Role::added ? parts : stored).push_back(atom);
+    // The cap goes by origins, which no increment changes. Otherwise two replicas could each drop the value
+    // that the other keeps.
+    for (; stored.size() > max_siblings_; ++dropped)
+        stored.erase(std::ranges::max_element(stored, ranks_before, origin_of));
     if (!stored.empty()) {
-        // Not by its stamp: a writer that increments its own value renews that, and keeps the others' parts.
+        // The birth counts, because a writer that increments its own value renews its stamp.
         if (const Dot& last = stored.back().dot; has_added_blindly(merged_, last))
             std::erase_if(parts, [&](const Atom& part) { return part.dot.stamp < last.birth; });
         parts.insert(parts.begin(), stored.back());
@@ -68,9 +72,7 @@ void AtomChoice::choose_one(std::span<const Atom> atoms) {
         stored.pop_back();
     }
     for (Atom& atom : stored) atom.role = Atom::Role::beaten;
-    const size_t stay = std::min(stored.size(), max_siblings_ - 1);
-    dropped += stored.size() - stay;
-    beside.insert(beside.end(), stored.end() - static_cast<ptrdiff_t>(stay), stored.end());
+    beside.insert(beside.end(), stored.begin(), stored.end());
     show(parts);
 }
 

@@ -11,6 +11,8 @@
 namespace torc {
 namespace {
 
+constexpr uint8_t kAtomHasOrigin = 4;
+
 bool is_sound_in_stream(const Element& element) {
     StreamValue stream;
     if (element.name == Elements::kCounters) return set_counters(stream, element.value);
@@ -23,7 +25,8 @@ bool is_sound_in_stream(const Element& element) {
 
 void append_atom(std::string& to, const Atom& atom) {
     for (const uint64_t number : {atom.dot.actor, atom.dot.birth, atom.dot.stamp}) append_le(to, number);
-    to += static_cast<char>(atom.role);
+    to += static_cast<char>(static_cast<uint8_t>(atom.role) | (atom.origin != 0 ? kAtomHasOrigin : 0));
+    if (atom.origin != 0) append_le(to, atom.origin);
     append_place(to, atom.place, 0);
     append_text(to, atom.element.name);
     append_text(to, atom.element.value);
@@ -36,7 +39,9 @@ std::optional<std::vector<Atom>> read_atoms(std::string_view bytes) {
     while (from.left() != 0) {
         Atom& atom = atoms.emplace_back();
         atom.dot = {from.fixed<uint64_t>(), from.fixed<uint64_t>(), from.fixed<uint64_t>()};
-        atom.role = static_cast<Atom::Role>(from.fixed<uint8_t>());
+        const auto role = from.fixed<uint8_t>();
+        atom.role = static_cast<Atom::Role>(role & ~kAtomHasOrigin);
+        if ((role & kAtomHasOrigin) != 0) atom.origin = from.fixed<uint64_t>();
         atom.place = read_place(from, 0);
         atom.element = {from.text(), from.text(), from.fixed<uint64_t>()};
     }
@@ -46,6 +51,7 @@ std::optional<std::vector<Atom>> read_atoms(std::string_view bytes) {
 
 bool is_sound_atom(ValueType type, const Atom& atom) {
     if (atom.role >= Atom::Role::total || atom.dot.stamp < atom.dot.birth) return false;
+    if (atom.origin != 0 && !(can_be_incremented(type) && has_sound_origin(atom))) return false;
     if (type == ValueType::list) return atom.element.name.empty() && atom.role == Atom::Role::stored;
     if (atom.place != 0) return false;
     if (type == ValueType::zset) return !std::isnan(std::bit_cast<double>(atom.element.number));

@@ -256,10 +256,10 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
     size_t bytes = 0;
     for (const Sibling& sibling : cell.siblings) bytes += sibling.bytes.size();
     if (cell.siblings.size() <= max && bytes <= kMaxBytes) return 0;
-    std::vector<const Sibling*> values, filters;
+    std::vector<const Sibling*> values, unions;
     // Replicas with different expiries must drop the same values, so ranks_last() can't count here.
     for (const Sibling* value : values_by_stamp(cell))
-        (value->type == ValueType::bloom ? filters : values).push_back(value);
+        (value->type == ValueType::bloom || !value->log.empty() ? unions : values).push_back(value);
     std::vector<Dot> dropped;
     const auto drop_last = [&](std::vector<const Sibling*>& ranked) {
         bytes -= ranked.back()->bytes.size();
@@ -267,7 +267,7 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
         ranked.pop_back();
     };
     while (values.size() > max || (values.size() > 1 && bytes > kMaxBytes)) drop_last(values);
-    while (filters.size() > 1 && bytes > kMaxBytes) drop_last(filters);
+    while (unions.size() > 1 && bytes > kMaxBytes) drop_last(unions);
     std::ranges::sort(dropped);
     erase_from(cell.siblings,
                [&](const Sibling& sibling) { return std::ranges::binary_search(dropped, sibling.dot); });

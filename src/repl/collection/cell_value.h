@@ -43,9 +43,9 @@ bool hides_totals(const Cell& cell);
 void append_shown(std::string& to, const Cell& cell, const Sibling* value);
 
 /// Keeps the `max` (at least one) latest values and tells how many went, their expiries with them:
-/// covered by the context they are gone for every copy. Deletes and Bloom filters stay, and don't count.
-/// Racing HyperLogLogs stay too, unless `max` is 1.
-/// If the siblings would outgrow a record, more values go, and then the lowest ranked filters.
+/// covered by the context they are gone for every copy. Deletes, Bloom filters and blind values stay, and
+/// don't count. Racing HyperLogLogs stay too, unless `max` is 1.
+/// If the siblings would outgrow a record, more values go, and then the lowest ranked of those that stay.
 size_t drop_lowest_values(Cell& cell, size_t max);
 
 /// The collection that commands see: null when there's none, or a string that ranks before all of them. `heads`: of all

@@ -82,6 +82,7 @@ std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Elem
         if (old.element != atom.element) return;
         atom.dot = old.dot;
         atom.role = old.role;
+        atom.origin = old.origin;
     };
     size_t first = 0, last_before = before.size(), last = now.size();
     for (; first < last && first < last_before && before[first].element.name == now[first].name; ++first)
@@ -123,15 +124,16 @@ std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now, c
 }
 
 /// Gives the element that this write has incremented its parts.
-void divide_incremented(const Atoms& before, ValueType type, std::string_view name, const Dot& dot,
+void divide_incremented(const Atoms& before, ValueType type, const Incremented& incremented, const Dot& dot,
                         std::vector<Atom>& shown, std::vector<Atom>& beside, Texts& texts) {
+    const std::string_view name = incremented.name;
     const auto now = std::ranges::find(shown, name, [](const Atom& atom) { return atom.element.name; });
     if (now == shown.end() || now->dot != dot) return;  // the element is unchanged
     std::vector<Atom> of_name;
     for (const auto* atoms : {&before.shown, &before.beside})
         std::ranges::copy_if(*atoms, std::back_inserter(of_name),
                              [&](const Atom& atom) { return atom.element.name == name; });
-    count_increment(type, std::move(of_name), *now, beside, texts);
+    count_increment(type, incremented.how, std::move(of_name), *now, beside, texts);
 }
 
 // ---- a merge
@@ -144,6 +146,15 @@ std::vector<Atom> sorted_atoms(const Atoms& from) {
     return all;
 }
 
+/// True if an atom stays that `other` doesn't have. `others` are that side's sorted atoms.
+bool is_new_to(const CollectionSide& other, std::span<const Atom> others, const Atom& atom) {
+    if (other.covers(atom.dot)) return false;
+    if (atom.origin == 0) return true;
+    const auto of_name = std::ranges::equal_range(others, atom.element.name, {},
+                                                  [](const Atom& each) { return each.element.name; });
+    return !was_removed_before_increment(atom, other.covers(origin_of(atom)), of_name);
+}
+
 std::vector<Atom> join_atoms(const CollectionSide& local, std::span<const Atom> mine,
                              const CollectionSide& incoming, std::span<const Atom> theirs,
                              JoinedCollection& joined) {
@@ -153,7 +164,8 @@ std::vector<Atom> join_atoms(const CollectionSide& local, std::span<const Atom> 
         const bool from_local = i == theirs.end() || (l != mine.end() && !stands_before(*i, *l));
         const bool from_incoming = l == mine.end() || (i != theirs.end() && !stands_before(*l, *i));
         const Atom& atom = from_local ? *l : *i;
-        const bool stays = from_local == from_incoming || !(from_local ? incoming : local).covers(atom.dot);
+        const bool stays = from_local == from_incoming ||
+                           (from_local ? is_new_to(incoming, theirs, atom) : is_new_to(local, mine, atom));
         if (stays) all.push_back(atom);
         joined.differs_from_local |= from_local ? !stays : stays;
         joined.differs_from_incoming |= from_incoming ? !stays : stays;
@@ -197,7 +209,8 @@ std::vector<Atom> read_shown(const CollectionHead& head, std::span<const Element
     for (const Element& element : elements) {
         Atom atom{element, {}};
         read_write(from, head.writers, writer, atom);
-        if (atom.role == Atom::Role::beaten) from.fail();
+        // Other types have no origins. is_sound_collection() then finds that the bytes differ.
+        if (!can_be_incremented(head.type)) atom.origin = 0;
         if (head.type == ValueType::list) atom.place = place = read_place(from, place);
         shown.push_back(atom);
     }
@@ -267,7 +280,7 @@ std::optional<CollectionHead> read_collection(std::string_view bytes) {
         read_write(from, head.writers, writer, atom);
         if (head.type == ValueType::list) atom.place = read_place(from, atom.place);
         if (!from.ok()) return false;
-        if (!is_part(atom)) return std::nullopt;
+        if (!is_part(atom) || (atom.origin != 0 && !can_be_incremented(head.type))) return std::nullopt;
         sum ^= sum_of(atom);
         latest[writer] = std::max(latest[writer], atom.dot.stamp);
     }
@@ -295,7 +308,7 @@ bool is_sound_collection(std::string_view bytes) {
 }
 
 void append_beside(std::string& to, size_t writer, const Atom& atom) {
-    append_write(to, writer, atom);
+    append_write(to, writer, atom, kOriginMarkBeside);
     append_text(to, atom.element.name);
     append_text(to, atom.element.value);
     append_le(to, atom.element.number);
@@ -304,8 +317,7 @@ void append_beside(std::string& to, size_t writer, const Atom& atom) {
 Atom read_one_beside(ByteReader& from, std::span<const Dot> writers) {
     Atom atom;
     uint64_t writer = 0;
-    read_write(from, writers, writer, atom);
-    if (atom.role == Atom::Role::total) from.fail();
+    read_write(from, writers, writer, atom, kOriginMarkBeside);
     atom.element.name = from.text();
     atom.element.value = from.text();
     atom.element.number = from.fixed<uint64_t>();
@@ -337,7 +349,8 @@ void write_whole_collection(std::string& out, std::string_view old, ValueType ty
         write_again(shown, stamp.blind->elements, dot);
     std::vector<Atom> beside = still_beside(before, shown, dot);
     Texts texts;
-    if (incremented) divide_incremented(before, type, *incremented, dot, shown, beside, texts);
+    if (incremented.how != Increment::none)
+        divide_incremented(before, type, incremented, dot, shown, beside, texts);
     if (type == ValueType::stream && shown.back().dot == dot)
         if (const auto sight = sight_of(shown.back(), before.head.writers, texts)) beside.push_back(*sight);
     append_collection(out, type, shown, beside, record);

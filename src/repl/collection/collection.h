@@ -45,7 +45,21 @@ struct Atom {
     Dot dot;
     int64_t place = 0;
     Role role = Role::stored;
+    /// The stamp that the atom had before its writer first incremented it, or 0 (element_total.h).
+    Stamp origin = 0;
 };
+
+/// The dot of the write that created the atom. All versions of an incremented number share it.
+inline Dot origin_of(const Atom& atom) {
+    return {atom.dot.actor, atom.dot.birth, atom.origin != 0 ? atom.origin : atom.dot.stamp};
+}
+/// True if the two are the same atom, or one is the other after increments.
+inline bool are_versions(const Atom& a, const Atom& b) {
+    return origin_of(a) == origin_of(b) && a.element.name == b.element.name;
+}
+inline bool can_be_incremented(ValueType type) {
+    return type == ValueType::hash || type == ValueType::zset;
+}
 
 /// True if the atom contributes to its element's visible value.
 inline bool is_part(const Atom& atom) {
@@ -70,8 +84,24 @@ std::optional<CollectionHead> read_collection(std::string_view bytes);
 /// Validates a peer's bytes, element by element. True only if this code could have written them.
 bool is_sound_collection(std::string_view bytes);
 
+/// How a write changes a number. The values are those of an edit's bytes (cell_edit.h).
+enum class Increment : uint8_t { none, without_origin, with_origin };
+inline Increment increment_of(const WriteStamp& stamp) {
+    if (!stamp.increments) return Increment::none;
+    return stamp.may_use_origins ? Increment::with_origin : Increment::without_origin;
+}
+/// The origin of the atom that replaces `raised` by an increment of the same writer.
+inline Stamp origin_after(const Atom& raised, Increment increment) {
+    return increment == Increment::with_origin ? origin_of(raised).stamp : 0;
+}
+
 /// The element that a write has incremented, if any. The write's other changes count as stored values.
-using Incremented = std::optional<std::string_view>;
+struct Incremented {
+    Increment how = Increment::none;
+    std::string_view name = {};
+
+    Increment of(std::string_view element) const { return element == name ? how : Increment::none; }
+};
 
 /// The collection after a write with this dot, which has seen all of `old` (empty: there was none of this
 /// type) and made `record` of it. Appends to `out`.

@@ -140,9 +140,10 @@ bool Edit::choose_atoms() {
             std::ranges::find(gone_, now_[i].name, [](const Atom& old) { return old.element.name; });
         if (known != gone_.end() && known->element == now_[i]) {
             atom = *known;
-        } else if (incremented_ == now_[i].name) {
+        } else if (const Increment increment = incremented_.of(now_[i].name); increment != Increment::none) {
             if (known != gone_.end() && !same_entry(known->dot, dot_)) return false;
             atom.role = known != gone_.end() ? known->role : Atom::Role::added;
+            atom.origin = known != gone_.end() ? origin_after(*known, increment) : 0;
         }
         come_.push_back(atom);
     }

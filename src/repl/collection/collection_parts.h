@@ -22,21 +22,43 @@ inline uint64_t sum_of(const Atom& atom) {
     return hash64(atom.element.name, write ^ static_cast<uint64_t>(atom.place) * kOdd);
 }
 
-inline constexpr size_t kMaxEncodedWriteBytes = 2 * kLongestVarint;
-
-/// Writes the atom's dot and role, and returns the position after them. `writer` is its index in the table.
-/// The stamp isn't relative to the writer's latest, which changes with each write.
-[[gnu::always_inline]] inline char* store_write(char* to, size_t writer, const Atom& atom) {
-    return write_varint(write_varint(to, writer << 2 | static_cast<size_t>(atom.role)),
-                        atom.dot.stamp - atom.dot.birth);
+/// Like sum_of(), but equal for all versions of an incremented number.
+inline uint64_t sum_of_origin(const Atom& atom) {
+    return sum_of({atom.element, origin_of(atom), atom.place});
 }
-inline void append_write(std::string& to, size_t writer, const Atom& atom) {
+
+inline constexpr size_t kMaxEncodedWriteBytes = 3 * kLongestVarint;
+/// An atom with an origin is written with the one role that can't occur where it stands. A third varint then
+/// has its origin and its real role.
+inline constexpr Atom::Role kOriginMarkInRecord = Atom::Role::beaten, kOriginMarkBeside = Atom::Role::total;
+
+/// Writes the atom's dot, role and origin, and returns the position after them. `writer` is its index in the
+/// table. The stamps aren't relative to the writer's latest, which changes with each write.
+[[gnu::always_inline]] inline char* store_write(char* to, size_t writer, const Atom& atom,
+                                                Atom::Role origin_mark = kOriginMarkInRecord) {
+    to = write_varint(to, writer << 2 | static_cast<size_t>(atom.origin == 0 ? atom.role : origin_mark));
+    to = write_varint(to, atom.dot.stamp - atom.dot.birth);
+    if (atom.origin == 0) return to;
+    return write_varint(to, (atom.origin - atom.dot.birth) << 2 | static_cast<size_t>(atom.role));
+}
+inline void append_write(std::string& to, size_t writer, const Atom& atom,
+                         Atom::Role origin_mark = kOriginMarkInRecord) {
     char bytes[kMaxEncodedWriteBytes];
-    to.append(bytes, static_cast<size_t>(store_write(bytes, writer, atom) - bytes));
+    to.append(bytes, static_cast<size_t>(store_write(bytes, writer, atom, origin_mark) - bytes));
+}
+
+/// Takes the third varint of store_write(), for an atom that has its dot.
+inline void set_origin(Atom& atom, uint64_t encoded) {
+    atom.role = static_cast<Atom::Role>(encoded & 3);
+    atom.origin = atom.dot.birth + (encoded >> 2);
+}
+inline bool has_sound_origin(const Atom& atom) {
+    return atom.origin >= atom.dot.birth && atom.origin < atom.dot.stamp && atom.role != Atom::Role::total;
 }
 
 /// Reads the bytes of store_write(), including the writer's index.
-inline void read_write(ByteReader& from, std::span<const Dot> writers, uint64_t& writer, Atom& into) {
+inline void read_write(ByteReader& from, std::span<const Dot> writers, uint64_t& writer, Atom& into,
+                       Atom::Role origin_mark = kOriginMarkInRecord) {
     const uint64_t first = from.varint(), since_birth = from.varint();
     writer = first >> 2;
     if (writer >= writers.size() || since_birth > writers[writer].stamp - writers[writer].birth) {
@@ -47,6 +69,10 @@ inline void read_write(ByteReader& from, std::span<const Dot> writers, uint64_t&
     into.role = static_cast<Atom::Role>(first & 3);
     into.dot = writers[writer];
     into.dot.stamp = into.dot.birth + since_birth;
+    into.origin = 0;
+    if (into.role != origin_mark) return;
+    set_origin(into, from.varint());
+    if (into.origin == 0 || into.role == origin_mark || !has_sound_origin(into)) from.fail();
 }
 
 /// Appends an atom that is kept beside the record. `writer` is its index in the table.

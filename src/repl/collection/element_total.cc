@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/mutant.h"
 #include "repl/versions/decimal.h"
 
 namespace torc {
@@ -59,12 +60,16 @@ std::optional<Element> missing_amount(std::span<const Atom> others, const Elemen
 }
 
 /// `parts`: as add_up() takes them.
-std::vector<Atom> raise_own_part(ValueType type, std::vector<Atom> parts, const Element& now, const Dot& dot,
-                                 Texts& texts) {
+std::vector<Atom> raise_own_part(ValueType type, Increment increment, std::vector<Atom> parts,
+                                 const Element& now, const Dot& dot, Texts& texts) {
     const auto is_own = [&](const Atom& part) { return same_entry(part.dot, dot); };
     const auto own = std::ranges::find_if(parts, is_own);
-    Atom raised{now, dot, 0, own == parts.end() ? Atom::Role::added : own->role};
-    if (own != parts.end()) parts.erase(own);
+    Atom raised{now, dot, 0, Atom::Role::added};
+    if (own != parts.end()) {
+        raised.role = own->role;
+        raised.origin = origin_after(*own, increment);
+        parts.erase(own);
+    }
     if (parts.empty()) return {raised};
     const auto amount = type == ValueType::zset ? missing_amount<MemberScore>(parts, now, texts)
                                                 : missing_amount<FieldNumber>(parts, now, texts);
@@ -87,15 +92,25 @@ std::optional<Element> add_up(ValueType type, std::span<const Atom> parts, Texts
                                    : add_up_numbers<FieldNumber>(parts, texts);
 }
 
-void count_increment(ValueType type, std::vector<Atom> before, Atom& shown, std::vector<Atom>& beside,
-                     Texts& texts) {
+void count_increment(ValueType type, Increment increment, std::vector<Atom> before, Atom& shown,
+                     std::vector<Atom>& beside, Texts& texts) {
     std::erase_if(before, [](const Atom& atom) { return !is_part(atom); });
     std::ranges::sort(before, {}, [](const Atom& atom) {
         return std::tie(atom.role, atom.dot.stamp, atom.dot.actor, atom.dot.birth);
     });
-    const std::vector<Atom> parts = raise_own_part(type, std::move(before), shown.element, shown.dot, texts);
-    shown.role = parts.size() == 1 ? parts.front().role : Atom::Role::total;
-    if (parts.size() > 1) beside.insert(beside.end(), parts.begin(), parts.end());
+    const std::vector<Atom> parts =
+        raise_own_part(type, increment, std::move(before), shown.element, shown.dot, texts);
+    if (parts.size() == 1) {
+        shown = parts.front();
+        return;
+    }
+    shown.role = Atom::Role::total;
+    beside.insert(beside.end(), parts.begin(), parts.end());
+}
+
+bool was_removed_before_increment(const Atom& atom, bool seen_origin, std::span<const Atom> others) {
+    return seen_origin && !mutant("removed-total-returns") &&
+           std::ranges::none_of(others, [&atom](const Atom& other) { return are_versions(atom, other); });
 }
 
 }  // namespace torc

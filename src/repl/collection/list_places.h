@@ -27,7 +27,7 @@ class PlaceRoom {
   public:
     /// The run lies between these places. An absent one stands for an end of the list.
     PlaceRoom(std::optional<int64_t> before, std::optional<int64_t> behind, size_t count);
-    /// The same for a write whose pushes may be placed by the time of its `dot`.
+    /// As the constructor. With `pushes.by_time`, a run at an end of the list begins at the time of `dot`.
     static PlaceRoom of_write(std::optional<int64_t> before, std::optional<int64_t> behind, size_t count,
                               Pushes pushes, const Dot& dot);
 

@@ -14,7 +14,7 @@
 namespace torc {
 namespace {
 
-/// The offset behind the write (collection_parts.h) that begins at `at`: two varints.
+/// The offset behind the write (collection_parts.h) that begins at `at`, if it has no origin: two varints.
 inline size_t skip_write(std::string_view dots, size_t at) {
     if (at + 8 <= dots.size()) {
         const uint64_t ends = ~load_le<uint64_t>(&dots[at]) & 0x8080808080808080;
@@ -23,6 +23,19 @@ inline size_t skip_write(std::string_view dots, size_t at) {
     }
     for (int left = 2; left != 0; ++at) left -= static_cast<uint8_t>(dots[at]) < 0x80 ? 1 : 0;
     return at;
+}
+
+inline bool has_origin(char first_of_write) {
+    return static_cast<Atom::Role>(first_of_write & 3) == kOriginMarkInRecord;
+}
+
+/// Like skip_write(), for any write.
+inline size_t skip_write_and_origin(std::string_view dots, size_t at) {
+    size_t end = skip_write(dots, at);
+    if (has_origin(dots[at]))
+        while (static_cast<uint8_t>(dots[end++]) >= 0x80) {
+        }
+    return end;
 }
 
 /// Walks the dots of a sound list.
@@ -86,8 +99,8 @@ struct ListDots {
 
 class SingleEdit {
   public:
-    SingleEdit(const CollectedCell& old, const SingleChange& change, const Dot& dot, bool increments)
-        : old_(old), change_(change), dot_(dot), increments_(increments), sum_(old.sum) {}
+    SingleEdit(const CollectedCell& old, const SingleChange& change, const Dot& dot, Increment increment)
+        : old_(old), change_(change), dot_(dot), increment_(increment), sum_(old.sum) {}
     SingleEdit(const SingleEdit&) = delete;
     SingleEdit& operator=(const SingleEdit&) = delete;
 
@@ -114,8 +127,10 @@ class SingleEdit {
     const CollectedCell& old_;
     const SingleChange& change_;
     const Dot dot_;
-    const bool increments_;
-    Atom::Role role_ = increments_ ? Atom::Role::added : Atom::Role::stored;  // of the element that comes
+    const Increment increment_;
+    // The new element gets these two.
+    Atom::Role role_ = increment_ == Increment::none ? Atom::Role::stored : Atom::Role::added;
+    Stamp origin_ = 0;
     uint64_t sum_;
     size_t writer_ = SIZE_MAX;  // the table index of the new element's writer
     std::array<char, 2 * (kMaxEncodedWriteBytes + kLongestVarint)>
@@ -146,13 +161,15 @@ bool SingleEdit::remove(std::string_view write, int64_t place) {
     const uint64_t first = read_varint(from);
     const Dot latest = old_.writers[first >> 2];
     const Dot dot{latest.actor, latest.birth, latest.birth + read_varint(from)};
-    const Atom atom{{change_.gone->name}, dot, place, static_cast<Atom::Role>(first & 3)};
+    Atom atom{{change_.gone->name}, dot, place, static_cast<Atom::Role>(first & 3)};
+    if (has_origin(write.front())) set_origin(atom, read_varint(from));
     const bool is_followed = change_.come && same_entry(dot, dot_);
     // Its writer's next latest dot would have to be searched for.
     if (!is_part(atom) || (!is_followed && dot.stamp == latest.stamp)) return false;
-    if (increments_ && change_.come->name == atom.element.name) {
+    if (increment_ != Increment::none && change_.come->name == atom.element.name) {
         if (!is_followed) return false;  // it gets parts
         role_ = atom.role;
+        origin_ = origin_after(atom, increment_);
     }
     sum_ ^= sum_of(atom);
     return true;
@@ -162,7 +179,8 @@ bool SingleEdit::add(int64_t place) {
     writer_ = 0;
     while (writer_ < old_.writers.count && !same_entry(old_.writers[writer_], dot_)) ++writer_;
     if (writer_ == old_.writers.count || old_.writers[writer_].stamp > dot_.stamp) return false;
-    const Atom atom{{change_.come->name}, dot_, place, role_};
+    if (origin_ == dot_.stamp) return false;  // a peer's cell may claim that, but an origin is older
+    const Atom atom{{change_.come->name}, dot_, place, role_, origin_};
     sum_ ^= sum_of(atom);
     fresh_end_ = store_write(fresh_end_, writer_, atom);
     return true;
@@ -171,7 +189,7 @@ bool SingleEdit::add(int64_t place) {
 size_t SingleEdit::offset_of(size_t index) const {
     if (index == old_.elements) return old_.dots.size();
     size_t at = 0;
-    for (; index != 0; --index) at = skip_write(old_.dots, at);
+    for (; index != 0; --index) at = skip_write_and_origin(old_.dots, at);
     return at;
 }
 
@@ -179,7 +197,7 @@ size_t SingleEdit::offset_of(size_t index) const {
 bool SingleEdit::edit_named() {
     const auto &gone = change_.gone, &come = change_.come;
     const size_t cut = offset_of(gone ? gone->index : come->index);
-    const size_t cut_end = gone ? skip_write(old_.dots, cut) : cut;
+    const size_t cut_end = gone ? skip_write_and_origin(old_.dots, cut) : cut;
     if ((gone && !remove(old_.dots.substr(cut), 0)) || (come && !add(0))) return false;
     if (gone && come && come->index > gone->index) {
         const size_t at = offset_of(come->index + 1);
@@ -222,9 +240,10 @@ bool SingleEdit::edit_list() {
 }  // namespace
 
 [[gnu::flatten]] bool edit_single(std::string& out, const CollectedCell& old, const NextWrite& write,
-                                  const SingleChange& change, std::string_view record, bool increments) {
+                                  const SingleChange& change, std::string_view record, Increment increment) {
     if (old.beside != 0 || !change.is_found()) return false;
-    SingleEdit edit(old, change, write.dot(old), increments && change.come);
+    if (increment != Increment::none && !(change.come && can_be_incremented(old.type))) return false;
+    SingleEdit edit(old, change, write.dot(old), increment);
     if (!edit.run()) return false;
     const size_t size = edit.size(record);
     out.clear();
@@ -243,8 +262,8 @@ bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& nex
     size_t writer = 0;  // the writer whose latest dot changes; any for a removal
     while (writer + 1 < next.writers.count && next.writers[writer] == sound.writers[writer]) ++writer;
     static thread_local std::string made;
-    const auto comes_to_next = [&](bool increments) {
-        SingleEdit edit(sound, change, next.writers[writer], increments);
+    const auto comes_to_next = [&](Increment increment) {
+        SingleEdit edit(sound, change, next.writers[writer], increment);
         if (!edit.run()) return false;
         made.clear();
         {
@@ -253,7 +272,10 @@ bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& nex
         }
         return made == next.collection;
     };
-    const bool follows = comes_to_next(false) || (change.come && comes_to_next(true));
+    const bool follows =
+        comes_to_next(Increment::none) ||
+        (change.come && can_be_incremented(next.type) &&
+         (comes_to_next(Increment::with_origin) || comes_to_next(Increment::without_origin)));
     release_if_large(made);
     return follows;
 }

@@ -153,14 +153,15 @@ bool ElementHistory::apply(const CellDelta& delta) {
         else if (std::string* const in_state = entry_in_state(change.element.name))
             put_in_state(*in_state, change, dot);
         else
-            fits = put(change, dot);
+            fits = put(change, delta);
     }
     return fits && from.ok() && ledger_.is_sound();
 }
 
-bool ElementHistory::put(const ElementChange& change, const Dot& dot) {
+bool ElementHistory::put(const ElementChange& change, const CellDelta& delta) {
     if (!by_name_) return false;
     const std::string_view name = change.element.name;
+    const Increment increment = delta.keeps_origins ? Increment::with_origin : Increment::without_origin;
     by_name_->update(name, [&](std::optional<std::string_view> present) {
         std::vector<Atom> before;
         if (present) {
@@ -171,11 +172,11 @@ bool ElementHistory::put(const ElementChange& change, const Dot& dot) {
                 before.push_back(old.shown);
             }
         }
-        HistoryEntry entry = stored_by(change.element, dot);
+        HistoryEntry entry = stored_by(change.element, delta.dot);
         if (change.kind == ChangeKind::expiry) entry.bytes += change.count;
         Texts texts;
         if (change.kind == ChangeKind::increment)
-            count_increment(type_, std::move(before), entry.shown, entry.beside, texts);
+            count_increment(type_, increment, std::move(before), entry.shown, entry.beside, texts);
         ledger_.enter(entry_, entry);
         return std::string_view(entry_);
     });

@@ -80,7 +80,7 @@ class ElementHistory {
     /// Where a stream's counters or groups have their entry; null for all else.
     std::string* entry_in_state(std::string_view name);
     std::optional<std::string_view> bytes_of(std::string_view name);
-    bool put(const ElementChange& change, const Dot& dot);
+    bool put(const ElementChange& change, const CellDelta& delta);
     void put_in_state(std::string& entry, const ElementChange& change, const Dot& dot);
     bool insert(const ElementChange& change, const CellDelta& delta, Rng& draw);
     void insert_into_list(size_t index, const HistoryEntry& added, bool by_time, Rng& draw);

@@ -206,8 +206,9 @@ bool wants_pages(const CellView& view, uint64_t min_weight) {
 
 bool is_too_large_for_blind_value(const CellView& view) {
     constexpr uint64_t kMaxBytes = uint64_t{2} << 20;
-    return view.type() == ValueType::bloom && is_paged_cell(view.bytes()) &&
-           cell_weight(view.bytes()) > kMaxBytes && has_ordinary_value(decode_valid_cell(view.bytes()));
+    if (cell_weight(view.bytes()) <= kMaxBytes) return false;
+    return is_paged_cell(view.bytes()) ? view.type() == ValueType::bloom
+                                       : logged_bytes(decode_valid_cell(view.bytes())) > kMaxBytes;
 }
 
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages) {
@@ -262,7 +263,8 @@ std::optional<CellDelta> write_paged(std::string& out, const CellView& head, Cel
                     0,
                     stored_expiry(write.expire_at_ms, write.stamp),
                     write.changes,
-                    write.stamp.split_began != 0};
+                    write.stamp.split_began != 0,
+                    increment_of(write.stamp) == Increment::with_origin};
     const auto old = write.stamp.adds_blindly() ? std::nullopt : read_valid_collected(head.bytes());
     if (const auto entry = old ? continued_entry(*old, write.stamp) : std::nullopt) {
         delta.dot = NextWrite{*entry, write.stamp.stamp}.dot(*old);

@@ -53,8 +53,8 @@ constexpr bool is_sibling_type(ValueType type) {
 inline uint64_t cell_weight(std::string_view cell) {
     return is_paged_cell(cell) ? load_le<uint64_t>(cell.data() + cell.size() - kPagedTailSize) : cell.size();
 }
-/// A cell with a blind value (blind_values.h) beside a filter can't stay in pages, so each addition writes
-/// both whole. Returns true for the head of an ordinary filter above 2 MB.
+/// A cell with a blind value (blind_values.h) can't be in pages, so each addition writes it whole. Returns
+/// true for the head of a filter above 2 MB, and for a cell whose logs have reached that size.
 bool is_too_large_for_blind_value(const CellView& view);
 /// True for the head of a collection above this weight.
 inline bool is_heavy_collection(std::string_view cell, uint64_t weight) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <unordered_map>
 #include <unordered_set>
 #include <utility>
 
@@ -21,13 +22,17 @@ struct AtomChange {
     bool is_added = false;
 };
 
-/// `atoms` with these changes, as AtomChoice takes them.
-std::vector<Atom> after_changes(std::vector<Atom> atoms, std::span<const AtomChange> changes) {
+/// Applies the changes to the atoms `before` of the copy `mine`, and sorts them for AtomChoice. An increment
+/// of a number that this copy has removed is left out.
+std::vector<Atom> after_changes(const Cell& mine, const std::vector<Atom>& before,
+                                std::span<const AtomChange> changes) {
+    std::vector<Atom> atoms = before;
     for (const AtomChange& change : changes) {
-        std::erase_if(atoms, [&](const Atom& atom) {
-            return atom.dot == change.atom.dot && atom.element.name == change.atom.element.name;
-        });
-        if (change.is_added) atoms.push_back(change.atom);
+        const Atom& changed = change.atom;
+        std::erase_if(atoms, [&](const Atom& atom) { return are_versions(atom, changed); });
+        const bool seen_origin = changed.origin != 0 && covers(mine, origin_of(changed));
+        if (change.is_added && !was_removed_before_increment(changed, seen_origin, before))
+            atoms.push_back(changed);
     }
     std::ranges::sort(atoms, stands_before);
     return atoms;
@@ -62,7 +67,8 @@ class Joiner {
         if (is_stream && is_paged_cell(theirs_) && has_all_of(theirs_, head_)) {
             take_state(difference.groups);
         } else if (is_stream) {
-            std::vector<Atom> state = after_changes(collect({}, 0, 0), {changes.begin(), elements});
+            std::vector<Atom> state =
+                after_changes(atoms_.cell(), collect({}, 0, 0), {changes.begin(), elements});
             if (!choose_state(state)) return whole(collect(std::move(state), 1));
         }
         Cell cell = merged_;
@@ -90,7 +96,8 @@ class Joiner {
     }
 
     PagedJoin whole(std::vector<Atom> all) {
-        std::erase_if(all, [this](const Atom& atom) { return is_expired_addition(merged_, atom.dot); });
+        if (may_have_expired_additions(merged_))
+            std::erase_if(all, [this](const Atom& atom) { return is_expired_addition(merged_, atom.dot); });
         if (all.empty()) return {rest_, dropped_};
         std::ranges::sort(all, stands_before);
         AtomChoice choice(type(), limits_.max_siblings, merged_, std::move(all));
@@ -122,7 +129,8 @@ class Joiner {
         std::vector<Atom> before;
         if (const auto found = atoms_.find(changes.front().atom))
             for_each_atom(*found, [&](const Atom& atom) { before.push_back(atom); });
-        AtomChoice choice(type(), limits_.max_siblings, merged_, after_changes(std::move(before), changes));
+        AtomChoice choice(type(), limits_.max_siblings, merged_,
+                          after_changes(atoms_.cell(), before, changes));
         dropped_ += choice.dropped;
         if (choice.shown.empty())
             atoms_.erase(changes.front().atom.element.name);
@@ -186,15 +194,18 @@ PagedJoin join_into_pages(std::string_view head, PageSet& pages, std::string_vie
     PagedAtoms mine(head, pages);
     const Cell theirs = decode_valid_cell(whole);
     std::string added, removed;
+    // `kept` and `raised` hold their atoms by sum_of_origin(). A raised one only replaces its earlier
+    // version.
     std::unordered_set<uint64_t> kept;
+    std::unordered_map<uint64_t, std::string> raised;
     visit_atoms(collection_of_type(theirs, mine.type()), [&](const Atom& atom) {
         if (covers(mine.cell(), atom.dot))
-            kept.insert(sum_of(atom));
+            kept.insert(sum_of_origin(atom));
         else
-            append_atom(added, atom);
+            append_atom(covers(mine.cell(), origin_of(atom)) ? raised[sum_of_origin(atom)] : added, atom);
     });
     const auto goes = [&](const Atom& atom) {
-        return covers(theirs, atom.dot) && !kept.contains(sum_of(atom));
+        return covers(theirs, origin_of(atom)) && !kept.contains(sum_of_origin(atom));
     };
     size_t all = 0, going = 0;
     mine.walk(0, [&](AtomPosition, HistoryEntry& entry) {
@@ -203,6 +214,8 @@ PagedJoin join_into_pages(std::string_view head, PageSet& pages, std::string_vie
             if (!goes(atom)) return;
             ++going;
             append_atom(removed, atom);
+            if (const auto later = raised.find(sum_of_origin(atom)); later != raised.end())
+                added += later->second;
         });
         return true;
     });

@@ -26,9 +26,9 @@ class AskedRanges {
         }
         return at <= last_;
     }
-    /// An atom in the range that was reached, whose write the asker has seen.
+    /// An atom in the range that was reached, whose origin the asker has seen.
     void keep(const Atom& atom) {
-        const uint64_t sum = sum_of(atom);
+        const uint64_t sum = sum_of_origin(atom);
         sum_ ^= sum;
         append_le(kept_, sum);
     }
@@ -108,7 +108,9 @@ std::string RangeComparison::ask(PagedAtoms& mine) const {
         if (std::exchange(before, at) != at && elements * kStepBytesPerElementOfRange >= step_bytes_)
             close(at - 1);
         ++elements;
-        for_each_atom(entry, [&](const Atom& atom) { sum ^= covers(theirs, atom.dot) ? sum_of(atom) : 0; });
+        for_each_atom(entry, [&](const Atom& atom) {
+            sum ^= covers(theirs, origin_of(atom)) ? sum_of_origin(atom) : 0;
+        });
         return 0;
     }));
     return question;
@@ -137,7 +139,7 @@ bool RangeComparison::take(PagedAtoms& mine, std::string_view answer) {
         mine.walk(first, [&](AtomPosition at, const HistoryEntry& entry) {
             if (at > last) return false;
             for_each_atom(entry, [&](const Atom& atom) {
-                if (covers(theirs, atom.dot) && !std::ranges::binary_search(kept, sum_of(atom)))
+                if (covers(theirs, origin_of(atom)) && !std::ranges::binary_search(kept, sum_of_origin(atom)))
                     append_atom(removed_, atom);
             });
             return true;
@@ -162,7 +164,8 @@ std::optional<FetchAnswer> answer_ranges(PagedAtoms& mine, std::string_view ques
         if (!covers(*seen, entry.shown.dot)) mine.read_value(entry);
         for_each_atom(entry, [&](const Atom& atom) {
             sum ^= sum_of(atom);
-            covers(*seen, atom.dot) ? ranges.keep(atom) : append_atom(added, atom);
+            if (covers(*seen, origin_of(atom))) ranges.keep(atom);
+            if (!covers(*seen, atom.dot)) append_atom(added, atom);
         });
         return added.size() - before;
     });

@@ -3,7 +3,8 @@
 // The asker's context identifies the elements that the peer has added. Removed elements leave no trace, so
 // the asker sends a sum for each range of positions (paged_atoms.h). Where the peer's sum differs, it lists
 // the elements that it still has. Both sides read all their dots. The bus carries an eighth of a byte for
-// each, plus the difference.
+// each, plus the difference. The sums name an incremented number by its origin (element_total.h), so the
+// asker learns whether the peer has any version of it.
 //
 //   question   [text: the asker's cell without elements][first position], then for each range
 //              [its last position less its first][sum 8]

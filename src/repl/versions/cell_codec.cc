@@ -20,9 +20,26 @@ void store_dot(char* to, const Dot& dot) {
 /// The types that a sibling may have, in the order in which their bytes are stored.
 constexpr ValueType kSiblingTypes[] = {ValueType::string, ValueType::json, ValueType::bloom};
 
+/// In the byte of a sibling's type.
+constexpr uint8_t kSiblingHasLog = 0x80;
+
 bool has_typed_sibling(const Cell& cell) {
-    return std::ranges::any_of(cell.siblings,
-                               [](const Sibling& sibling) { return sibling.type != ValueType::string; });
+    return std::ranges::any_of(cell.siblings, [](const Sibling& sibling) {
+        return sibling.type != ValueType::string || !sibling.log.empty();
+    });
+}
+
+void append_type_and_log(std::string& to, const Sibling& sibling) {
+    to += static_cast<char>(static_cast<uint8_t>(sibling.type) | (sibling.log.empty() ? 0 : kSiblingHasLog));
+    if (!sibling.log.empty()) append_text(to, sibling.log);
+}
+
+void read_type_and_log(ByteReader& from, Sibling& sibling) {
+    const auto type = from.fixed<uint8_t>();
+    sibling.type = static_cast<ValueType>(type & ~kSiblingHasLog);
+    if ((type & kSiblingHasLog) == 0) return;
+    sibling.log = from.text();
+    if (sibling.log.empty() || sibling.nil || sibling.type == ValueType::json) from.fail();
 }
 
 /// A module value begins with its layout byte. In a head it is empty.
@@ -35,9 +52,9 @@ bool fits_its_type(const Sibling& sibling, bool is_head) {
 
 /// One (actor, birth), one string, one expiry that is the newest of all, no totals.
 bool is_plain(const Cell& cell) {
-    return cell.floor == 0 && cell.collections.empty() && cell.context.size() == 1 && cell.totals.empty() && cell.siblings.size() == 1 &&
-           !cell.siblings[0].nil && cell.siblings[0].type == ValueType::string && cell.expiries.size() == 1 &&
-           cell.expiries[0].dot.stamp == cell.context[0].stamp;
+    return cell.floor == 0 && cell.collections.empty() && cell.context.size() == 1 && cell.totals.empty() &&
+           cell.siblings.size() == 1 && !cell.siblings[0].nil && !has_typed_sibling(cell) &&
+           cell.expiries.size() == 1 && cell.expiries[0].dot.stamp == cell.context[0].stamp;
 }
 
 void append_amount(std::string& to, const Decimal& amount) {
@@ -116,7 +133,7 @@ bool read_siblings(ByteReader& from, Cell& cell, Few<size_t, 4>& sizes, bool are
         sibling.dot = read_dot(from, cell.context);
         const uint64_t size = from.varint();  // plus one; 0 is nil
         sibling.nil = size == 0;
-        if (are_typed) sibling.type = static_cast<ValueType>(from.fixed<uint8_t>());
+        if (are_typed) read_type_and_log(from, sibling);
         read_saw(from, cell.totals, sibling.saw);
         if (!cell.siblings.empty() && !(cell.siblings.back().dot < sibling.dot)) return false;
         // A delete that saw no totals leaves nothing but the context.
@@ -312,7 +329,7 @@ static void encode_cell(std::string& out, const Cell& cell, size_t left_out) {
     for (const Sibling& sibling : cell.siblings) {
         append_dot(out, cell.context, sibling.dot);
         append_varint(out, sibling.nil ? 0 : sibling.bytes.size() + left_out + 1);
-        if (is_typed) out += static_cast<char>(sibling.type);
+        if (is_typed) append_type_and_log(out, sibling);
         append_saw(out, cell.totals, sibling.saw);
         bytes += sibling.bytes.size();
     }

@@ -28,7 +28,8 @@
 namespace torc {
 
 // Byte 0: the form in the upper half, flags below. Flags 2 and 4 belong to the plain form, 8 to the
-// others. In those, 4 says that siblings have types, and in the collected one 2 says that it's in pages.
+// others. In those, 4 says that siblings have types or logs, and in the collected one 2 says that it's in
+// pages.
 inline constexpr uint8_t kPlainForm = 0x10;
 inline constexpr uint8_t kGeneralForm = 0x20;
 inline constexpr uint8_t kCollectedForm = 0x30;
@@ -77,6 +78,8 @@ struct Sibling {
     std::vector<Total> saw;  // by (actor, birth)
     /// A string or a module type. In an encoded cell the bytes of all siblings of one type are adjacent.
     ValueType type = ValueType::string;
+    /// Only a blind value has one (repl/cell/blind_values.h).
+    std::string_view log = {};
 };
 
 struct ExpirySibling {

@@ -7,7 +7,7 @@
 // its expiry, which may be "never", with a mark.
 //
 // During a split, the deletion of an expired key leaves a third kind, which only records when the key ended.
-// Blind additions from before that time go with the key, even if it has been written anew when they arrive.
+// Blind additions from before that time go with the key, even if it exists again when they arrive.
 //
 // All kinds are ranges of times that lie 288 million years ahead. They therefore fit every form of a cell,
 // and an older release that meets one keeps the key.

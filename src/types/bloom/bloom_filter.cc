@@ -29,8 +29,10 @@ std::optional<BloomShape> read_bloom_trailer(const BloomBytes& bytes, uint64_t e
 
 }  // namespace
 
-BloomFilter::Hashes::Hashes(std::string_view item)
-    : first(murmur64a(item, kBloomSeed)), step(murmur64a(item, first)) {}
+BloomFilter::Hashes BloomFilter::Hashes::of(std::string_view item) {
+    const uint64_t first = murmur64a(item, kBloomSeed);
+    return {first, murmur64a(item, first)};
+}
 
 std::optional<BloomFilter> BloomFilter::open(BloomBytes bytes) {
     BloomFilter filter(std::move(bytes));
@@ -65,7 +67,7 @@ bool BloomFilter::visit_bits(const Hashes& hashes, const BloomLayer& layer, uint
 }
 
 bool BloomFilter::contains(std::string_view item) const {
-    return contains(Hashes(item));
+    return contains(Hashes::of(item));
 }
 
 bool BloomFilter::contains(const Hashes& hashes) const {
@@ -85,9 +87,8 @@ std::string BloomFilter::bits(uint64_t first, uint64_t end, size_t part) const {
     return bytes_.copy(parts_[part].bits_at + first, parts_[part].bits_at + end);
 }
 
-BloomFilter::Added BloomFilter::add(std::string_view item) {
+BloomFilter::Added BloomFilter::add(const Hashes& hashes) {
     TORC_CHECK(parts_.size() == 1);
-    const Hashes hashes(item);
     if (contains(hashes)) return Added::present;
     BloomLayer& layer = parts_[0].shape.layers.back();
     if (layer.items >= layer.capacity) return Added::full;

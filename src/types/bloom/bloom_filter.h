@@ -25,6 +25,15 @@ namespace torc {
 
 class BloomFilter {
   public:
+    /// All that a filter uses of an item.
+    struct Hashes {
+        static Hashes of(std::string_view item);
+        uint64_t bit(uint32_t index, const BloomLayer& layer) const {
+            return (first + index * step) % layer.used_bits();
+        }
+        uint64_t first = 0, step = 0;
+    };
+
     /// Returns nothing if the bytes are malformed.
     static std::optional<BloomFilter> open(BloomBytes bytes);
     /// A filter without layers. It needs add_layers() before any other use.
@@ -41,7 +50,8 @@ class BloomFilter {
 
     enum class Added : uint8_t { added, present, full };
     /// `full`: the item is new and the last layer has reached its capacity. Nothing has changed.
-    Added add(std::string_view item);
+    Added add(const Hashes& hashes);
+    Added add(std::string_view item) { return add(Hashes::of(item)); }
     /// Their bits are all clear.
     void add_layers(std::span<const BloomLayer> layers);
     /// Replaces a range of what bits() reads.
@@ -62,13 +72,6 @@ class BloomFilter {
     struct Part {
         uint64_t bits_at = 0;
         BloomShape shape;
-    };
-    struct Hashes {
-        explicit Hashes(std::string_view item);
-        uint64_t bit(uint32_t index, const BloomLayer& layer) const {
-            return (first + index * step) % layer.used_bits();
-        }
-        uint64_t first, step;
     };
 
     explicit BloomFilter(BloomBytes bytes) : bytes_(std::move(bytes)) {}

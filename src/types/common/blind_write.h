@@ -16,11 +16,13 @@ struct BlindWrite {
     bool adds = true;
     /// The cluster time, in milliseconds since 1970.
     int64_t at_ms = 0;
-    /// The names of the elements that the command has written, even with the value that they had. Other
-    /// replicas may have removed or changed them.
+    /// The elements or items that the command has written, even with the value that they had. Other replicas
+    /// may have removed or changed them.
     std::vector<std::string_view> elements = {};
     /// The new HyperLogLog or filter has only blind additions, and goes beside the key's other values.
     bool keeps_values = false;
+    /// The stamp of this node's earlier such value, if the new one replaces it.
+    uint64_t replaced_stamp = 0;
 };
 
 }  // namespace torc

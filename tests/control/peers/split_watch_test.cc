@@ -23,17 +23,21 @@ class SplitWatchTest : public testing::Test {
     }
     /// The node's stamps are its times.
     Stamp hear_for(int64_t ms, std::initializer_list<NodeId> heard) {
-        Stamp began = 0;
+        lost_.reset();
         for (const int64_t end_ms = now_ms_ + ms; now_ms_ < end_ms;) {
             now_ms_ += 100;
             for (const NodeId id : heard) watch_.on_message(id, now_ms_);
-            began = watch_.on_tick(topology_, static_cast<Stamp>(now_ms_), now_ms_);
+            verdict_ = watch_.on_tick(topology_, holds_hints_, static_cast<Stamp>(now_ms_), now_ms_);
+            lost_ |= verdict_.lost_replica;
         }
-        return began;
+        return verdict_.split_began;
     }
 
     Topology topology_;
     SplitWatch watch_{1, "here", 0};
+    SplitWatch::Verdict verdict_;
+    ShardSet lost_;
+    bool holds_hints_ = false;
     int64_t now_ms_ = 0;
 };
 
@@ -53,6 +57,48 @@ TEST_F(SplitWatchTest, ASplitBeginsAnewWhenItGrowsOrRecurs) {
     EXPECT_EQ(hear_for(1000, {4, 5}), 4300U);
     EXPECT_EQ(hear_for(SplitWatch::kAfterHealingMs - 100, {2, 3, 4, 5}), 4300U);
     EXPECT_EQ(hear_for(100, {2, 3, 4, 5}), 0U);
+}
+
+TEST_F(SplitWatchTest, ASplitCountsAndIsReportedWhileItsHintsRemain) {
+    hear_for(1000, {2, 3, 4, 5});
+    holds_hints_ = true;
+    EXPECT_EQ(hear_for(1000, {2, 3, 4}), 0U) << "these hints are for one member that is down";
+    EXPECT_EQ(hear_for(1000, {2, 3}), 2300U);
+    EXPECT_EQ(hear_for(2 * SplitWatch::kAfterHealingMs, {2, 3, 4, 5}), 2300U);
+    EXPECT_TRUE(verdict_.must_report);
+    holds_hints_ = false;
+    EXPECT_EQ(hear_for(SplitWatch::kAfterHealingMs, {2, 3, 4, 5}), 0U);
+    EXPECT_FALSE(verdict_.must_report);
+}
+
+TEST_F(SplitWatchTest, HintsFromBeforeAStartCountAsThoseOfASplit) {
+    holds_hints_ = true;
+    EXPECT_EQ(hear_for(1000, {2, 3, 4, 5}), 100U);
+    EXPECT_TRUE(verdict_.must_report);
+}
+
+TEST_F(SplitWatchTest, OnlyASplitThatLastsIsReported) {
+    hear_for(1000, {2, 3, 4, 5});
+    EXPECT_NE(hear_for(2 * SplitWatch::kSilentMs - 100, {2, 3}), 0U);
+    EXPECT_FALSE(verdict_.must_report);
+    hear_for(100, {2, 3});
+    EXPECT_TRUE(verdict_.must_report);
+}
+
+TEST_F(SplitWatchTest, AReportCountsButIsNotPassedOn) {
+    hear_for(1000, {2, 3, 4, 5});
+    watch_.on_report();
+    EXPECT_EQ(hear_for(100, {2, 3, 4, 5}), 1100U);
+    EXPECT_FALSE(verdict_.must_report);
+}
+
+TEST_F(SplitWatchTest, NamesTheShardsOfALostMemberOnce) {
+    hear_for(1000, {2, 3, 4, 5});
+    EXPECT_TRUE(lost_.none());
+    hear_for(1000, {2, 3, 4});
+    EXPECT_EQ(lost_, topology_.ring->owned(5));
+    hear_for(1000, {2, 3, 4});
+    EXPECT_TRUE(lost_.none());
 }
 
 TEST_F(SplitWatchTest, ASplitWithinItsDatacenterCounts) {

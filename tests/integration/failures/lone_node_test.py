@@ -79,6 +79,26 @@ class LoneNode(DefaultCase):
         self.assertLessEqual(set(codes), NOT_APPLIED)
         self.expect_service()
 
+    def test_increments_in_doubt_bring_no_total_back(self):
+        keys = [f"counters:{number}" for number in range(60)]
+
+        def increments(amount):
+            return [("HINCRBY", key, field, amount) for key in keys for field in ("set", "removed")]
+
+        run_all(self.lone, increments(50))
+        with self.lone.client(PATIENCE) as client:
+            self.cut(self.lone)
+            client.send(increments(1))
+            ask_until_served(self.other, [("HSET", key, "set", 100) for key in keys])
+            ask_until_served(self.other, [("HDEL", key, "removed") for key in keys])
+        self.network.heal()
+        self.wait_until_merged()
+        values = ask_until_served(self.lone, [("HMGET", key, "set", "removed") for key in keys])
+        report(f"HSET 100 and HDEL have left {dict(collections.Counter(map(tuple, values)))}")
+        for overwritten, removed in values:
+            self.assertIn(overwritten, (b"100", b"101"))
+            self.assertIn(removed, (None, b"1"))
+
     def check_walks(self, seconds):
         run_all(self.lone, [("SET", f"old:{number}", 1) for number in range(40)])
         self.cut_and_wait(self.lone)

@@ -192,6 +192,26 @@ class SplitRing(DefaultCase):
         self.expect_merged(nodes[-1], lambda key: ("PFCOUNT", key), sketches, 1)
         self.expect_merged(nodes[-1], lambda key: ("SMEMBERS", key), sets, [b"new"])
 
+    def test_only_the_items_added_after_an_expiry_outlive_it(self):
+        nodes = self.form_apart(5)
+        sketches, filters = ([f"{kind}:{number}" for number in range(100)] for kind in ("hll", "bloom"))
+
+        def additions(item):
+            return [("PFADD", key, item) for key in sketches] + [("BF.ADD", key, item) for key in filters]
+
+        run_all(nodes[0], additions("old"))
+        self.cut_and_wait(*nodes[:2])
+        ask_until_served(nodes[0], additions("early"))
+        expiring = self.acknowledged(nodes[2], [("PEXPIRE", key, 1000) for key in sketches + filters])
+        wait_for("the keys expire", lambda: not any(ask_until_served(nodes[2], [("EXISTS", key) for key in expiring])),
+                 PATIENCE)
+        ask_until_served(nodes[0], additions("late"))
+        self.network.heal()
+        self.wait_until_merged()
+        self.expect_merged(nodes[-1], lambda key: ("PFCOUNT", key), [key for key in expiring if key in sketches], 1)
+        self.expect_merged(nodes[-1], lambda key: ("BF.MEXISTS", key, "old", "early", "late"),
+                           [key for key in expiring if key in filters], [0, 0, 1])
+
 
 if __name__ == "__main__":
     main()

@@ -4,11 +4,13 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cmath>
 #include <map>
 #include <vector>
 
+#include "base/random/rng.h"
 #include "repl/cell/cell_trim.h"
 #include "repl/versions/decimal.h"
 #include "tests/repl/cell_fixture.h"
@@ -173,7 +175,7 @@ TEST_F(RacingCollections, IncrementsOfAnElementAddUp) {
     EXPECT_EQ(fields(c)["f"], "8");
 }
 
-TEST_F(RacingCollections, History03DeletedIncrementsStayAwayUnlessTheirWriterGoesOnWithThem) {
+TEST_F(RacingCollections, History03DeletedIncrementsStayAway) {
     hset(a, "stays", "x");
     hincrby(a, "by another", 5);
     hincrby(a, "by the same", 5);
@@ -185,8 +187,82 @@ TEST_F(RacingCollections, History03DeletedIncrementsStayAwayUnlessTheirWriterGoe
     hincrby(a, "by the same", 1);
     expect_same(a, b);
     expect_same(a, c);
-    EXPECT_EQ(fields(a)["by another"], "1");
-    EXPECT_EQ(fields(a)["by the same"], "6");  // what its client was told (docs/cluster/concepts.md)
+    EXPECT_EQ(fields(a), (Fields{{"stays", "x"}, {"by another", "1"}}));
+}
+
+/// Each increment is a bit of its own, so a value shows which of them it includes.
+TEST_F(RacingCollections, NoIncrementOutlivesAWriteThatHasSeenItAndNoneThatFollowsAllIsLost) {
+    constexpr int kSteps = 24;
+    struct Seen {
+        uint64_t increments = 0, writes = 0;
+    };
+    Rng rng(5);
+    for (int round = 0; round < 400; ++round) {
+        const size_t max_siblings = round % 2 == 0 ? 1 : 100;
+        const std::array<TestReplica*, 3> replicas = {&a, &b, &c};
+        std::array<Seen, 3> seen;
+        const auto receive = [&](size_t to, size_t from) {
+            replicas[to]->cell = merged(replicas[to]->cell, replicas[from]->cell, max_siblings);
+            seen[to] = {seen[to].increments | seen[from].increments, seen[to].writes | seen[from].writes};
+        };
+        for (TestReplica* const replica : replicas) {
+            replica->cell.clear();
+            hset(*replica, "stays", "x");
+        }
+        uint64_t replaced = 0;
+        std::map<uint64_t, uint64_t> writes_before;  // by increment
+        for (int step = 0; step < kSteps; ++step) {
+            const size_t at = rng.below(3), dice = rng.below(10);
+            const uint64_t bit = uint64_t{1} << step;
+            if (dice < 4) {
+                receive(at, rng.below(3));
+            } else if (dice < 8) {
+                hincrby(*replicas[at], "n", static_cast<int64_t>(bit));
+                seen[at].increments |= bit;
+                writes_before[bit] = seen[at].writes;
+            } else {
+                dice == 8 ? hdel(*replicas[at], "n")
+                          : hset(*replicas[at], "n", std::to_string(bit << kSteps));
+                replaced |= seen[at].increments;
+                seen[at].writes |= bit;
+            }
+        }
+        const std::string other_order = merged(merged(c.cell, b.cell, max_siblings), a.cell, max_siblings);
+        for (const size_t from : {1, 2}) receive(0, from);
+        // Under a cap, the order decides whether a beaten value is dropped before its rival is removed.
+        ASSERT_TRUE(max_siblings == 1 || a.view().digest() == view_of(other_order).digest()) << round;
+        ASSERT_TRUE(a.view().is_sound());
+        const uint64_t value = std::stoull("0" + fields(a)["n"]);
+        ASSERT_EQ(value & replaced, 0U) << round;
+        for (const auto& [bit, writes] : writes_before)
+            ASSERT_TRUE(writes != seen[0].writes || (value & bit) != 0) << round;
+    }
+}
+
+TEST_F(RacingCollections, AValueThatIsIncrementedLaterBeatsARacingOneUnlessOnlyOneIsKept) {
+    hset(a, "n", "10");
+    hset(b, "n", "100");
+    c.cell = merged(b.cell, a.cell, 1);
+    hincrby(a, "n", 1);
+    c.cell = merged(c.cell, merged(a.cell, b.cell, 1), 1);
+    EXPECT_EQ(fields(c)["n"], "100");
+    expect_same(a, b);
+    EXPECT_EQ(fields(a)["n"], "11");
+}
+
+TEST_F(RacingCollections, AnIncrementStoresNoOriginWhileAMemberMayBeOlder) {
+    for (const bool may_use_origins : {false, true}) {
+        a.cell.clear();
+        hincrby(a, "n", 1);
+        WriteStamp stamp = a.next();
+        stamp.may_use_origins = may_use_origins;
+        const Element raised{"n", "2", static_cast<uint64_t>(kNoExpiry)};
+        std::string out;
+        write_record(out, a.cell, stamp, ValueType::hash,
+                     record_of_elements(ValueType::hash, {&raised, 1}, false), kNoExpiry, "n");
+        visit_atoms(decode_valid_cell(out).collections[0],
+                    [&](const Atom& atom) { EXPECT_EQ(atom.origin != 0, may_use_origins); });
+    }
 }
 
 TEST_F(RacingCollections, History09TheCapOnSiblingsCountsForEachElement) {

@@ -76,7 +76,7 @@ class SingleEdits : public testing::TestWithParam<Shape> {
     WriteStamp stamp_{1, 1000};
     std::string before_, cell_, record_, name_, edit_;
     int64_t expire_at_ms_ = kNoExpiry;
-    Incremented incremented_;
+    std::optional<std::string_view> incremented_;
 };
 
 TEST_P(SingleEdits, LeaveWhatTakingAllApartLeavesAndAreRecognizedByAReplica) {
@@ -89,12 +89,14 @@ TEST_P(SingleEdits, LeaveWhatTakingAllApartLeavesAndAreRecognizedByAReplica) {
         const Dot dot = issue_dot(decoded, stamp_);
         const auto entry = continued_entry(old, stamp_);
         const SingleChange single(old.type, old.record, record_, SingleChange::Source::own);
+        const Incremented incremented{incremented_ ? Increment::with_origin : Increment::none,
+                                      incremented_.value_or("")};
         std::string edited, whole, expected;
         if (!entry || !edit_single(edited, old, {*entry, stamp_.stamp, expire_at_ms_}, single, record_,
-                                   single.come && incremented_ == single.come->name))
+                                   single.come ? incremented.of(single.come->name) : Increment::none))
             continue;
         ++edits;
-        write_whole_collection(whole, old.collection, old.type, record_, dot, incremented_);
+        write_whole_collection(whole, old.collection, old.type, record_, dot, incremented);
         decoded.collections = {whole};
         cover_all_but_collection(decoded, dot, expire_at_ms_);
         encode_cell(expected, decoded);
@@ -118,7 +120,7 @@ TEST(SingleListEdits, FindTheirPlaceBehindLongRunsOfPushes) {
         const CollectedCell old = *read_collected(cell);
         const NextWrite write{0, stamp.stamp};
         const SingleChange change(old.type, old.record, record, SingleChange::Source::own);
-        ASSERT_TRUE(edit_single(next, old, write, change, record, false)) << i;
+        ASSERT_TRUE(edit_single(next, old, write, change, record, Increment::none)) << i;
         whole.clear();
         write_whole_collection(whole, old.collection, old.type, record, write.dot(old));
         ASSERT_TRUE(read_collected(next)->collection == whole) << i;

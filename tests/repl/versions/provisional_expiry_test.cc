@@ -106,11 +106,12 @@ TEST_F(ProvisionalExpiry, ItsHyperLogLogShowsUnitedWithTheOrdinaryOne) {
     b.set("hidden");
     a.set(sketch_of("old"));
     exchange(a, b);
-    const BlindWrite addition{.at_ms = kAddedMs, .keeps_values = true};
+    const BlindWrite x{.at_ms = kAddedMs, .elements = {"x"}, .keeps_values = true};
+    const BlindWrite y{.at_ms = kAddedMs, .elements = {"y"}, .keeps_values = true};
     std::string first, second, merged, scratch;
-    write_value(first, a.cell, {a.actor, ++clock, &addition}, sketch_of("x"), kNoExpiry);
-    write_value(second, b.cell, {b.actor, ++clock, &addition}, sketch_of("y"), kNoExpiry);
-    ASSERT_EQ(merge_cells(merged, first, second, 2), Merged::joined);
+    write_value(first, a.cell, {a.actor, ++clock, &x}, sketch_of("x"), kNoExpiry);
+    write_value(second, b.cell, {b.actor, ++clock, &y}, sketch_of("y"), kNoExpiry);
+    ASSERT_EQ(merge_cells(merged, first, second, 1), Merged::joined);
     EXPECT_EQ(hll::count(CellView::of_valid(merged).value(scratch)), 3U);
 }
 
