@@ -667,6 +667,31 @@ TEST_P(StaleCopy, OnlyTheAdditionsAfterAnExpiryOutliveIt) {
     for (const std::string key : kAddedKeys) expect_everywhere("TTL {t}" + key, ":-1\r\n");
 }
 
+TEST_P(StaleCopy, AnAdditionBringsNothingBackThatExpiredWhileNoSideCouldDeleteIt) {
+    for (const bool writes_at_once : {false, true}) {
+        expire_each_type(a_, "EXPIRE {t}_ 20");
+        cluster_.run_for(kS);
+        for (const unsigned replica : {a_, b_, c_}) split({replica});
+        cluster_.run_for(6 * kS);
+        add_to_each_type(others_[0], "early");
+        cluster_.run_for(20 * kS);
+        add_to_each_type(others_[0], "late");
+        cluster_.net.heal();
+        if (writes_at_once) {
+            while (!ask(a_, "SREM {t}set absent").starts_with(':')) {
+            }
+            ASSERT_THAT(ask(a_, "SADD {t}set next"), StartsWith(":"));
+        }
+        settle();
+        for (const char* const count :
+             {"HLEN {t}hash", "ZCARD {t}zset", "LLEN {t}list", "XLEN {t}stream", "PFCOUNT {t}hll"})
+            expect_everywhere(count, ":1\r\n");
+        expect_everywhere("SCARD {t}set", writes_at_once ? ":2\r\n" : ":1\r\n");
+        expect_everywhere("BF.MEXISTS {t}bloom late early " + old_, "*3\r\n:1\r\n:0\r\n:0\r\n");
+        for (const std::string key : kAddedKeys) expect_everywhere("TTL {t}" + key, ":-1\r\n");
+    }
+}
+
 TEST_P(StaleCopy, AnAdditionBringsNoDeletedItemsBack) {
     ASSERT_EQ(ask(connect(a_), {"BF.RESERVE {t}kept 0.001 5000", "BF.ADD {t}kept old"}), "+OK\r\n:1\r\n");
     split_off_first_replica();

@@ -19,6 +19,7 @@
 #include "keyspace/cells/merge_guard.h"
 #include "keyspace/cells/stored_locks.h"
 #include "keyspace/cells/usable_keys.h"
+#include "keyspace/cells/write_stamps.h"
 #include "keyspace/cluster_state/shard_plan.h"
 #include "keyspace/key_refused.h"
 #include "keyspace/stored_pages.h"
@@ -150,37 +151,7 @@ bool CellKeyspace::hidden(const CellView& view) const {
 WriteStamp CellKeyspace::stamp(std::string_view old) {
     if (__builtin_expect(given_stamp.has_value(), 0) && floor_of(old) < given_stamp->stamp)
         return {given_stamp->actor, ++given_stamp->stamp};
-    ClusterCore& cluster = run_.cells->cluster();
-    // A floor is older than the horizon, unless clocks were set back: what is born below it has ended.
-    if (const Stamp floor = floor_of(old); __builtin_expect(floor != 0, 0))
-        cluster.stamps.observe(floor, stamp_ms(floor) + 1);
-    return {.actor = cluster.actor,
-            .stamp = cluster.stamps.next(run_.now_ms),
-            .blind = run_.blind ? blindness_over(old) : nullptr,
-            .split_began = split_began(),
-            .pushes_to_front = run_.pushes_to_front};
-}
-
-WriteStamp CellKeyspace::stamp_for_elements(const KeyRef& key, std::string_view old, bool increments) {
-    WriteStamp next = stamp(old);
-    if (!increments) return next;
-    const ClusterCore& cluster = run_.cells->cluster();
-    next.increments = true;
-    // A write with a given stamp must have the same result whenever it is repeated.
-    next.may_use_origins = !given_stamp && cluster.members_read_origins.load(std::memory_order_relaxed);
-    if (next.may_use_origins && !mutant("increments-cross-cut"))
-        next.replica_lost = cluster.cells[key.shard()].replica_lost.load(std::memory_order_relaxed);
-    return next;
-}
-
-/// A node that has itself deleted the key during a split knows that its addition makes a new key.
-const BlindWrite* CellKeyspace::blindness_over(std::string_view old) const {
-    const auto deletion = run_.blind->adds && split_began() != 0 ? CellView::parse(old) : std::nullopt;
-    return deletion && !deletion->exists() && deletion->newest() >= split_began() ? nullptr : &*run_.blind;
-}
-
-Stamp CellKeyspace::split_began() const {
-    return run_.is_linearizable ? 0 : run_.cells->cluster().split_began.load(std::memory_order_relaxed);
+    return next_write_stamp(run_, old);
 }
 
 std::string_view CellKeyspace::bytes_of(const KeyRef& key) {
@@ -340,19 +311,26 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
                              int64_t expire_at_ms, std::optional<std::string_view> incremented) {
     const KeyRef at = ref(key);
     if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, incremented.has_value());
-    // The deletion marks the key's end, for the blind additions that may still arrive.
-    if (__builtin_expect(split_began() != 0, 0) && !given_stamp) delete_if_expired(at);
-    const bool keeps_values = run_.blind && run_.blind->keeps_values;
-    const std::string_view old = bytes_of(at);
+    std::string_view old = bytes_of(at);
     const bool overwrites = !old.empty();
-    const CellView before = overwrites ? CellView::of_valid(old) : CellView();
+    CellView before = overwrites ? CellView::of_valid(old) : CellView();
+    if (__builtin_expect(hidden(before), 0) && !given_stamp) {
+        if (before.has_late_additions())
+            return put_beside_late_additions(at, {type, bytes, expire_at_ms}, incremented);
+        if (split_began(run_) != 0) {
+            delete_if_expired(at);  // marks the key's end, for the blind additions that may still arrive
+            before = CellView::of_valid(old = bytes_of(at));
+        }
+    }
+    const bool keeps_values = run_.blind && run_.blind->keeps_values;
     const bool ends_stream = overwrites && before.exists() && before.type() == ValueType::stream;
     ClusterCore& cluster = run_.cells->cluster();
     if (before.siblings() > 1 && !keeps_values)
         ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
     const bool wants_edit = old.size() >= cluster.least_patched / kEditedFraction && old.size() <= kMostEdited;
     edit_.clear();
-    const WriteStamp next = stamp_for_elements(at, old, incremented.has_value());
+    WriteStamp next = stamp(old);
+    if (incremented) mark_increment(next, run_, at.shard());
     if (keeps_values)
         write_value(out_, whole_of(at), next, bytes, expire_at_ms, type);
     else if (is_sibling_type(type))
@@ -366,6 +344,21 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     if (__builtin_expect(wants_pages_, 0) && type == ValueType::string) page_string(at);
 }
 
+/// The command has found no key. So its write is concurrent with the additions, and must not replace them.
+void CellKeyspace::put_beside_late_additions(const KeyRef& key, const Value& value,
+                                             std::optional<std::string_view> incremented) {
+    delete_if_expired(key);
+    const std::string_view old = whole_of(key);
+    std::string written;
+    if (is_sibling_type(value.type))
+        write_value(written, {}, stamp(old), value.bytes, value.expire_at_ms, value.type);
+    else
+        write_record(written, {}, stamp(old), value.type, value.bytes, value.expire_at_ms, incremented);
+    merge_cells(out_, old, written, run_.siblings.most(key.bytes));
+    store(key, out_);
+    note_ready(key.bytes);
+}
+
 std::span<char> CellKeyspace::edit(std::string_view key) {
     const auto value = peek(key);
     TORC_CHECK(value.has_value());
@@ -377,9 +370,19 @@ void CellKeyspace::delete_if_expired(const KeyRef& key) {
     const std::string_view old = bytes_of(key);
     if (old.empty() || !hidden(*CellView::parse(old))) return;
     if (const CellView view = CellView::of_valid(old); view.exists()) note_expired_cell(key.bytes, view);
-    write_delete(out_, old, stamp(old), true);
-    replace(key, out_);
+    delete_expired(key);
     changed(key);
+}
+
+void CellKeyspace::delete_expired(const KeyRef& key) {
+    const std::string_view old = bytes_of(key);
+    if (CellView::of_valid(old).has_late_additions()) {
+        write_end_of_key(out_, whole_of(key), stamp(old));
+        note_ready(key.bytes);
+    } else {
+        write_delete(out_, old, stamp(old), true);
+    }
+    replace(key, out_);
 }
 
 std::string_view CellKeyspace::countable(const KeyRef& key) {
@@ -391,7 +394,7 @@ std::optional<std::string_view> CellKeyspace::open_blind_additions(std::string_v
     const ClusterCore& cluster = run_.cells->cluster();
     if (!cluster.members_read_origins.load() || mutant("deleted-items-return")) return std::nullopt;
     const Cell cell = decode_valid_cell(bytes_of(ref(key)));
-    const Sibling* const own = own_blind_value(cell, cluster.actor, split_began(), type);
+    const Sibling* const own = own_blind_value(cell, cluster.actor, split_began(run_), type);
     run_.blind->keeps_values = true;
     run_.blind->replaced_stamp = own == nullptr ? 0 : own->dot.stamp;
     return own == nullptr ? std::string_view() : own->bytes;
@@ -532,8 +535,7 @@ bool CellKeyspace::expire(std::string_view key) {
     if (!view->exists() || !hidden(*view)) return false;
     if (view->type() == ValueType::stream) note_ready(key);
     note_expired_cell(key, *view);
-    write_delete(out_, bytes, stamp(bytes), true);
-    replace(at, out_);
+    delete_expired(at);
     KeyspaceCounters::add(run_.counters.expired);
     const DatabaseKey watched = watched_as(key);
     if (run_.watches.any(at.shard())) run_.watches.touch_expired(at.shard(), watched.db, watched.key);
@@ -652,7 +654,8 @@ void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
     const size_t earlier_changes = run_.changes.size();
     for (const std::string& name : load_flushed(shard, db)) {
         run_.walk.count_flush_step();
-        if (!expire(name)) (void)erase(name);
+        (void)expire(name);
+        (void)erase(name);  // an expired key may have left late additions
     }
     if (run_.is_linearizable && all_have_own_level(run_) && run_.changes.size() != earlier_changes) {
         run_.changes.resize(earlier_changes);
@@ -793,7 +796,8 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     head.keep_digest();
     OpenedCell& opened = open(key, page_owner(ValueType::list, record)->collection);
     if (increments) opened.mark_increment();
-    const WriteStamp write = stamp_for_elements(key, head.bytes(), increments);
+    WriteStamp write = stamp(head.bytes());
+    if (increments) mark_increment(write, run_, key.shard());
     const CellView next = opened.write(out_, patch_, head, write, record, expire_at_ms);
     store_head(key, opened.pages().all, head, next);
     run_.cells->note_delta(key, patch_);

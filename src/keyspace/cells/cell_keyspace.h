@@ -145,9 +145,9 @@ class CellKeyspace final : public StoreKeyspace {
     /// The cell that an increment goes on from: an expired one is deleted first.
     std::string_view countable(const KeyRef& key);
     void delete_if_expired(const KeyRef& key);
-    Stamp split_began() const;
-    WriteStamp stamp_for_elements(const KeyRef& key, std::string_view old, bool increments);
-    const BlindWrite* blindness_over(std::string_view old) const;
+    void delete_expired(const KeyRef& key);
+    void put_beside_late_additions(const KeyRef& key, const Value& value,
+                                   std::optional<std::string_view> incremented);
     /// What the command sees of the key: nothing when it's absent, deleted or expired.
     std::optional<Value> visible(const KeyRef& key);
     std::string_view bytes_of(const KeyRef& key);  // of its cell; empty: none

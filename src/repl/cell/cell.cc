@@ -62,6 +62,7 @@ bool CellView::read(std::string_view bytes, bool is_valid) {
     siblings_ =
         static_cast<size_t>(std::ranges::count_if(cell->siblings, [](const Sibling& s) { return !s.nil; }));
     expire_at_ms_ = key_expire_at_ms_ = effective_expiry(*cell);
+    has_late_additions_ = torc::has_late_additions(*cell);
     newest_ = cell->floor;
     for (const Dot& entry : cell->context) newest_ = std::max(newest_, entry.stamp);
     plain_ = winner != nullptr && !unseen && !are_racing_hyperloglogs(*cell);

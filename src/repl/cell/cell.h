@@ -79,6 +79,7 @@ class CellView {
     int64_t expire_at_ms() const { return shown_expiry(expire_at_ms_); }  // kNoExpiry: never
     /// What was set for the key. A hash may go before, with the last of its fields.
     int64_t key_expire_at_ms() const { return shown_expiry(key_expire_at_ms_); }
+    bool has_late_additions() const { return has_late_additions_; }  // see cell_value.h
     size_t siblings() const { return siblings_; }  // values, nil not counted
     /// The elements of a cell that is one collection and nothing else (collected_cell.h); 0 for other cells.
     size_t elements() const { return elements_; }
@@ -116,6 +117,7 @@ class CellView {
     bool plain_ = false;  // the winner's bytes are what is shown
     bool exists_ = false;
     bool counter_ = false;
+    bool has_late_additions_ = false;
 };
 
 // ---- writes. `old`: the present cell's bytes, empty when there is none; never a view into `out`. Each
@@ -137,6 +139,8 @@ bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,
 /// Leaves a tombstone (or nil). `has_expired`: its time had come, and has for what others have written to it meanwhile
 /// without knowing.
 void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool has_expired = false);
+/// Deletes an expired key that has_late_additions() (cell_value.h), except for those. `old` is no head.
+void write_end_of_key(std::string& out, std::string_view old, WriteStamp stamp);
 /// The values stay as they are; kNoExpiry: PERSIST.
 void write_expiry(std::string& out, std::string_view old, WriteStamp stamp, int64_t expire_at_ms);
 /// Values and expiry stay. False, and `out` is unspecified, when the actor's running total would overflow, or

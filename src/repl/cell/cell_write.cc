@@ -279,6 +279,23 @@ void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool
     encode_cell(out, cell);
 }
 
+/// The deletion pretends not to have seen the blind writers. The merge then keeps what they added after its
+/// mark.
+void write_end_of_key(std::string& out, std::string_view old, WriteStamp stamp) {
+    const Cell expired = decode_valid_cell(old);
+    Cell deletion;
+    for (const Dot& entry : expired.context)
+        if (!has_added_blindly(expired, entry)) deletion.context.push_back(entry);
+    deletion.totals = expired.totals;
+    drop_retired_totals(deletion, deletion.context);
+    const Dot dot = issue_dot(deletion, stamp);
+    forget_strings(deletion, dot);
+    insert_expiry(deletion, {dot, mark_of_end(effective_expiry(expired))});
+    std::string bytes;
+    encode_cell(bytes, deletion);
+    merge_cells(out, old, bytes, SIZE_MAX);
+}
+
 void write_expiry(std::string& out, std::string_view old, WriteStamp stamp, int64_t expire_at_ms) {
     const int64_t at_ms = stored_expiry(expire_at_ms, stamp);
     if (auto present = read_plain(old); present && may_continue(*present, stamp)) {

@@ -140,7 +140,7 @@ bool has_added_blindly(const Cell& cell, const Dot& dot) {
 }
 
 bool ranks_last(const Cell& cell, const Dot& dot) {
-    return has_added_blindly(cell, dot) && !LatestExpiries(cell).added_after_expiry();
+    return has_added_blindly(cell, dot) && !has_added_after_expiry(cell);
 }
 
 bool may_have_expired_additions(const Cell& cell) {
@@ -158,6 +158,31 @@ bool is_expired_addition(const Cell& cell, const Dot& dot) {
         const bool is_later = own.at_ms == kNoExpiry || own.at_ms > time_of_end(end->at_ms);
         return same_entry(own.dot, dot) && is_later && !is_provisional(own.at_ms) && !marks_end(own.at_ms);
     });
+}
+
+bool has_added_after_expiry(const Cell& cell) {
+    return cell.expiries.size() > 1 && LatestExpiries(cell).added_after_expiry();
+}
+
+bool has_late_additions(const Cell& cell) {
+    if (!has_added_after_expiry(cell) || mutant("expired-contents-return")) return false;
+    const LatestExpiries latest(cell);
+    const auto is_end = [&](const ExpirySibling& mark) {
+        return marks_end(mark.at_ms) && time_of_end(mark.at_ms) >= latest.definite;
+    };
+    const auto may_be_expired = [&](const Dot& writer) {
+        return !has_added_blindly(cell, writer) || stamp_ms(writer.birth) < latest.definite;
+    };
+    const auto is_expired_value = [&](const Sibling& value) {
+        return !value.nil && may_be_expired(value.dot);
+    };
+    const auto has_expired_elements = [&](std::string_view collection) {
+        const auto head = read_collection(collection);
+        return head && std::ranges::any_of(head->writers, may_be_expired);
+    };
+    return std::ranges::none_of(cell.expiries, is_end) &&
+           (std::ranges::any_of(cell.siblings, is_expired_value) || has_unseen(cell, nullptr) ||
+            std::ranges::any_of(cell.collections, has_expired_elements));
 }
 
 const Sibling* winning_value(const Cell& cell) {
@@ -279,7 +304,8 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
 int64_t effective_expiry(const Cell& cell) {
     const LatestExpiries latest(cell);
     if (mutant("addition-persists") && latest.provisional != kNoExpiry) return latest.provisional;
-    return latest.has_definite && !latest.added_after_expiry() ? latest.definite : latest.provisional;
+    if (latest.added_after_expiry()) return has_late_additions(cell) ? latest.definite : latest.provisional;
+    return latest.has_definite ? latest.definite : latest.provisional;
 }
 
 }  // namespace torc

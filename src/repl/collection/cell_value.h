@@ -29,6 +29,13 @@ bool may_have_expired_additions(const Cell& cell);
 /// True for a blind addition from before that time. A merge drops it.
 bool is_expired_addition(const Cell& cell, const Dot& dot);
 
+/// True if the key's expiry had passed at the time of a blind addition.
+bool has_added_after_expiry(const Cell& cell);
+/// True if that is so, and the expired contents haven't been deleted yet. A
+/// merge can't drop those, since its copy may lack a renewal. So the whole key counts as expired until its
+/// coordinator calls write_end_of_key().
+bool has_late_additions(const Cell& cell);
+
 /// Returns null if the cell has no value, or if its values rank behind a counter.
 const Sibling* winning_value(const Cell& cell);
 /// The values alone, the winner first.
@@ -53,8 +60,8 @@ size_t drop_lowest_values(Cell& cell, size_t max);
 const CollectionHead* shown_collection(const Cell& cell, std::span<const CollectionHead> heads);
 
 /// The latest of the expiries; kNoExpiry when one of them is that, or there is none. The result is
-/// provisional only if there are no others, or they had all passed at the time of the addition. If the latest
-/// write is a blind SET, older expiries don't count, and its own gives way to later ones.
+/// provisional only if there are no others, or the key had expired and was deleted before the addition. If
+/// the latest write is a blind SET, older expiries don't count, and its own gives way to later ones.
 int64_t effective_expiry(const Cell& cell);
 
 /// Several values, and each is a HyperLogLog: shown is then what has the elements of all, the highest of each

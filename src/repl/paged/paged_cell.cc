@@ -184,6 +184,7 @@ std::string renamed_head(std::string_view head, uint64_t collection) {
 }
 
 bool wants_pages(const CellView& view, uint64_t min_weight) {
+    if (view.has_late_additions()) return false;  // write_end_of_key() needs the whole cell
     if (is_module_type(view.type())) return module_value_wants_pages(view, min_weight);
     constexpr size_t kMinElementBytes = 4;  // with its dot
     const uint64_t max_weight = view.bytes().size() * (1 + kElementWeight / kMinElementBytes);

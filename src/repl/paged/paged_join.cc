@@ -73,7 +73,7 @@ class Joiner {
         }
         Cell cell = merged_;
         cell.collections.emplace_back();
-        if (!is_one_collection(cell) || may_have_expired_additions(cell) ||
+        if (!is_one_collection(cell) || may_have_expired_additions(cell) || has_added_after_expiry(cell) ||
             atoms_.weight() <= limits_.min_weight)
             return whole(collect({}, 0));
         return {atoms_.head_of(std::move(cell)), dropped_};

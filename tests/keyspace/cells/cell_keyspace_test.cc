@@ -7,6 +7,7 @@
 #include "base/random/rng.h"
 #include "tests/node/cell_recount.h"
 #include "tests/node/cluster_fixture.h"
+#include "types/elements.h"
 
 namespace torc {
 namespace {
@@ -127,6 +128,30 @@ TEST_F(CellKeys, AFloatIncrementStoresWhatItReplies) {
             EXPECT_EQ(client("GET k\nHGET h f"), sums);
         }
     }
+}
+
+TEST_F(CellKeys, ACommandThatPrecedesTheExpirerKeepsALateAdditionAndNothingExpired) {
+    Connection& client = begin();
+    const auto add_blindly_after_expiry = [&](const std::string& key) {
+        client("SADD " + key + " old");
+        client("PEXPIRE " + key + " 50");
+        clock.advance_ms(100);
+        const Element late{.name = "late"};
+        const BlindWrite addition{.at_ms = clock.wall_ms(), .elements = {late.name}};
+        std::string cell;
+        write_record(cell, "", {99, stamp_now(), &addition}, ValueType::set,
+                     record_of_elements(ValueType::set, {&late, 1}, false), kNoExpiry);
+        feed(link(kB, false), frame_of(MergeMessage{1, MergeReason::repair, change_of(key, cell)}));
+    };
+    add_blindly_after_expiry("added");
+    EXPECT_EQ(client("SADD added next"), ":1\r\n");
+    EXPECT_EQ(client("SMISMEMBER added old late next"), "*3\r\n:0\r\n:1\r\n:1\r\n");
+    EXPECT_EQ(client("TTL added"), ":-1\r\n");
+    add_blindly_after_expiry("flushed");
+    EXPECT_EQ(client("SISMEMBER flushed old"), ":0\r\n");
+    EXPECT_EQ(client("FLUSHALL"), "+OK\r\n");
+    pass_ms(1000);
+    EXPECT_EQ(client("EXISTS flushed"), ":0\r\n");
 }
 
 TEST_F(CellKeys, ARoundedIncrementMergesWithAConcurrentValue) {

@@ -1,0 +1,39 @@
+#include "keyspace/cells/write_stamps.h"
+
+#include "base/mutant.h"
+#include "repl/cell/cell.h"
+#include "repl/cell/cell_trim.h"
+
+namespace torc {
+namespace {
+
+/// A node that has itself deleted the key during a split knows that its addition makes a new key.
+const BlindWrite* blindness_over(const RunningCommand& run, std::string_view old) {
+    const Stamp began = split_began(run);
+    const auto deletion = run.blind->adds && began != 0 ? CellView::parse(old) : std::nullopt;
+    return deletion && !deletion->exists() && deletion->newest() >= began ? nullptr : &*run.blind;
+}
+
+}  // namespace
+
+WriteStamp next_write_stamp(const RunningCommand& run, std::string_view old) {
+    ClusterCore& cluster = run.cells->cluster();
+    // A floor is older than the horizon, unless clocks were set back: what is born below it has ended.
+    if (const Stamp floor = floor_of(old); __builtin_expect(floor != 0, 0))
+        cluster.stamps.observe(floor, stamp_ms(floor) + 1);
+    return {.actor = cluster.actor,
+            .stamp = cluster.stamps.next(run.now_ms),
+            .blind = run.blind ? blindness_over(run, old) : nullptr,
+            .split_began = split_began(run),
+            .pushes_to_front = run.pushes_to_front};
+}
+
+void mark_increment(WriteStamp& stamp, const RunningCommand& run, ShardId shard) {
+    const ClusterCore& cluster = run.cells->cluster();
+    stamp.increments = true;
+    stamp.may_use_origins = cluster.members_read_origins.load(std::memory_order_relaxed);
+    if (stamp.may_use_origins && !mutant("increments-cross-cut"))
+        stamp.replica_lost = cluster.cells[shard].replica_lost.load(std::memory_order_relaxed);
+}
+
+}  // namespace torc
