@@ -60,7 +60,7 @@ class SplitWatch {
     int64_t started_ms_, last_tick_ms_;
     std::map<NodeId, int64_t> heard_ms_;
     std::set<NodeId> away_;
-    size_t split_off_ = 0;  // members; 0 if the ring isn't split
+    size_t split_off_ = 0;               // members; 0 if the ring isn't split
     int64_t whole_at_ms_ = started_ms_;  // the last tick without a split
     bool was_reported_ = false;
     bool may_hold_hints_of_split_ = true;  // a restart forgets why its hints exist
