@@ -179,7 +179,12 @@ void Backing::refresh_view(const Topology& topology, int64_t now_ms) {
     const bool is_new_topology = std::exchange(inputs_, inputs).topology != inputs.topology;
     const ShardSet before = coordinated();
     const BackingView earlier = std::exchange(view_, make_backing_view(topology, cluster_));
-    if (const ShardSet moved = view_.shards_with_other_replicas(earlier); moved.any()) {
+    ShardSet moved = view_.shards_with_other_replicas(earlier);
+    // No backing has covered the writes of another datacenter. When the last one leaves, they must be
+    // fetched.
+    const bool has_others = topology.ring->state().has_several_datacenters();
+    if (std::exchange(has_other_datacenters_, has_others) && !has_others) moved.set();
+    if (moved.any()) {
         cluster_.backers.void_fetches(moved);
         cluster_.promises.begin_new_turns(moved);
     }

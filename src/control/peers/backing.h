@@ -69,6 +69,7 @@ class Backing {
     SplitWatch split_;
     Inputs inputs_;
     BackingView view_;
+    bool has_other_datacenters_ = false;  // by the ring of `view_`
     std::deque<Leaving> leaving_;
     int64_t next_request_ms_ = 0;
     int64_t off_until_ms_ = 0;  // a peer knows a member of an older release

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/io/log.h"
+#include "base/text/ascii.h"
 #include "cluster/wire/bus_hello.h"
 #include "cluster/wire/cell_name.h"
-#include "resp/number.h"
 
 namespace torc {
 namespace {
@@ -14,7 +14,7 @@ namespace {
 /// Releases before bus version 11 send "" and store "1" for the version that has databases.
 uint16_t parse_common_version(std::string_view text) {
     if (text.empty() || text == "1") return kBusVersionDatabases;
-    return static_cast<uint16_t>(std::clamp<int64_t>(parse_integer(text).value_or(0), 0, kBusVersionMax));
+    return std::min(parse_digits<uint16_t>(text).value_or(0), kBusVersionMax);
 }
 
 }  // namespace

@@ -33,6 +33,7 @@ struct ProvisionalExpiry : ThreeReplicas {
                                    [](const ExpirySibling& expiry) { return is_provisional(expiry.at_ms); });
     }
     void add_blindly_and_merge() {
+        clock = Stamp{kAddedMs} << 16;
         write_set(b, "new", kNoExpiry, kAddedMs);
         EXPECT_EQ(b.view().expire_at_ms(), kNoExpiry);
         exchange(a, b);
