@@ -201,6 +201,8 @@ if(TARGET vopr)
   torc_test(NAME vopr.flush_sent_twice LABELS sim COMMAND vopr --nodes 3 --seed 1299202706)
   # A coordinator misses writes of the other datacenter, whose last member is then drained.
   torc_test(NAME vopr.last_datacenter_leaves LABELS sim COMMAND vopr --nodes 3 --seed 1590221965)
+  # A read meets a record whose key is damaged, beside the sound record that has replaced it.
+  torc_test(NAME vopr.replaced_lost_record LABELS sim COMMAND vopr --nodes 3 --seed 848375402)
   torc_seed_ranges(vopr.three_nodes 500 vopr --nodes 3)
   torc_seed_ranges(vopr.five_nodes 500 vopr --nodes 5)
   torc_seed_ranges(vopr.leases_long 300 vopr --leases)

@@ -55,12 +55,17 @@ bool refuse_damaged_linearizable(WorkerCore& worker, ClientCore& client, const K
 }
 
 /// For a record that is too corrupt to show its key. If the other replicas lack the key, nothing replaces the
-/// record. A read that has asked them then reports it, and passes it by once it is written off.
-bool may_pass_lost_record(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
-                          const ColdFetch::Key& key) {
+/// record. A read that has asked them then reports it. The read passes it by once it is written off, or if
+/// this node has stored the key again.
+bool may_pass_lost_record(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
+                          const ColdFetch::Key& key, const KeyRef& at) {
     if ((spec.flags & kWrite) != 0) return (spec.flags & kNeedsOwnCopy) == 0;
-    return client.cluster.command.was_damaged && client.cluster.attempt.joined && !holds_pages(key.db) &&
-           !worker.node.cluster->lost_records.report(key.address.units);
+    if (!client.cluster.command.was_damaged || !client.cluster.attempt.joined || holds_pages(key.db))
+        return false;
+    if (!worker.node.cluster->lost_records.report(key.address.units)) return true;
+    auto passed = client.fetch.not_these();
+    passed.push_back(key.address);
+    return worker.run.store.lookup_except(key.db, at, passed).state != Lookup::State::absent;
 }
 
 /// True if the command replaces or removes its first key without reading it.
@@ -165,7 +170,7 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
             if (now.state == Lookup::State::cold && now.address == key.address) {
                 if (may_ask_others(worker, client, spec, at.shard())) return Fetched::damaged;
                 if (!holds_pages(key.db) && refuse_damaged_linearizable(worker, client, at)) return Fetched::refused;
-                if (!may_pass_lost_record(worker, client, spec, key)) {
+                if (!may_pass_lost_record(worker, client, spec, key, at)) {
                     client.reply.error(
                         "CORRUPT a stored record that may be this key's is damaged; see `torc check`");
                     return Fetched::refused;
