@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <vector>
+#include <utility>
 
 #include "base/bytes/coding.h"
 #include "base/mutant.h"

@@ -31,7 +31,7 @@ bool is_expired_addition(const Cell& cell, const Dot& dot);
 
 /// True if the key's expiry had passed at the time of a blind addition.
 bool has_added_after_expiry(const Cell& cell);
-/// True if that is so, and the expired contents haven't been deleted yet. A
+/// True if a blind addition followed the key's expiry, and the expired contents haven't been deleted yet. A
 /// merge can't drop those, since its copy may lack a renewal. So the whole key counts as expired until its
 /// coordinator calls write_end_of_key().
 bool has_late_additions(const Cell& cell);

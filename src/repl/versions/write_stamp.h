@@ -15,7 +15,7 @@ namespace torc {
 /// (blind_values.h).
 inline constexpr uint16_t kBusVersionOrigins = 11;
 
-/// Who writes, when, and in which circumstances. The stamp is above every stamp this actor used before.
+/// A write's actor, stamp and options for merging. The stamp is above every stamp this actor used before.
 struct WriteStamp {
     ActorId actor = 0;
     Stamp stamp = 0;
