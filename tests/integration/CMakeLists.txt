@@ -139,7 +139,7 @@ torc_test(NAME process.cluster.renewed_keys LABELS process TIMEOUT 200 COMMAND $
 torc_test(FULL NAME process.cluster.renewed_keys_more LABELS process TIMEOUT 400 COMMAND ${renewed_keys} RenewedKeys.test_cut_off RenewedKeysWithOneCoordinator)
 set(lone_node ${python} ${here}/failures/lone_node_test.py ${server})
 torc_test(NAME process.cluster.lone_writes LABELS process TIMEOUT 200 COMMAND ${lone_node} LoneNode.test_failed_writes_undo_nothing)
-torc_test(NAME process.cluster.lone_increments LABELS process TIMEOUT 200 COMMAND ${lone_node} -k test_increments)
+torc_test(NAME process.cluster.lone_elements LABELS process TIMEOUT 200 COMMAND ${lone_node} -k _in_doubt_)
 torc_test(NAME process.cluster.lone_walks LABELS process TIMEOUT 200 COMMAND ${lone_node} LoneCoordinator.test_walks_fail_at_once)
 torc_test(FULL NAME process.cluster.lone_node_more LABELS process TIMEOUT 400 COMMAND ${lone_node} -k LoneCoordinator.test_failed -k LoneNode.test_walks -k declared_down)
 torc_test(NAME process.cluster.split_ring LABELS process TIMEOUT 300 COMMAND ${python} ${here}/failures/split_ring_test.py ${server})

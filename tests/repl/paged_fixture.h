@@ -33,15 +33,15 @@ struct PagedCopy {
     }
 
     /// Returns the delta.
-    std::string write(WriteStamp stamp, const Command& command, bool increments = false) {
+    std::string write(WriteStamp stamp, const Command& command) {
         const CellView view = view_of(head);
         CellPages shares(pages);
         DeltaRecorder recorder;
-        recorder.uses_all_kinds = ++writes % 2 == 0;  // replicas take both forms
+        // Replicas take both forms.
+        recorder.uses_all_kinds = ++writes % 2 == 0 || stamp.intent.kind == Intent::set_expiry;
         shares.elements.journal = &recorder;
         const std::string record = command(*view.plain_value(), &shares.elements);
-        if (increments) recorder.mark_increment();
-        stamp.increments = increments;
+        if (is_increment(stamp.intent.kind)) recorder.mark_increment();
         if (view.type() == ValueType::stream)
             recorder.compare_streams(StreamValue(*view.plain_value(), &shares.elements),
                                      StreamValue(record, &shares.elements));
@@ -87,23 +87,31 @@ inline std::string push_long_element(std::string_view record, PageSet* pages) {
 /// A change by chance that never stores what is there already, and never empties the collection.
 struct Step {
     Step(ValueType of, Rng& rng, uint64_t count)
-        : type(of), dice(rng.below(4)), pick(rng.next()), fresh(count) {}
+        : type(of),
+          dice(rng.below(4)),
+          pick(rng.next()),
+          fresh(count),
+          name("name" + std::to_string(pick % 60)) {}
 
-    std::string name() const { return "name" + std::to_string(pick % 60); }
+    WriteStamp stamp(ActorId actor) const {
+        const Intent other = sets_expiry() ? Intent::set_expiry : Intent::store;
+        return {.actor = actor, .stamp = fresh, .intent = {increments() ? Intent::increment : other, name}};
+    }
+    bool sets_expiry() const { return dice == 2 && type == ValueType::hash; }
     bool increments() const { return dice == 1 && (type == ValueType::hash || type == ValueType::zset); }
     bool erases(size_t size) const { return dice == 0 && size > 1; }
 
     void change(HashValue& hash) const {
-        if (erases(hash.size())) return (void)hash.erase(name());
-        const uint64_t before =
-            std::stoull(std::string(hash.find(name()).value_or(HashField{{}, "0"}).value));
-        hash.put(name(), std::to_string(increments() ? before + 1 : fresh * 1000));
+        if (erases(hash.size())) return (void)hash.erase(name);
+        const auto field = hash.find(name);
+        if (field && sets_expiry()) return hash.set_expiry(name, static_cast<int64_t>(fresh));
+        if (!field || !increments()) return (void)hash.put(name, std::to_string(fresh * 1000));
+        hash.put(name, std::to_string(std::stoull(std::string(field->value)) + 1), field->expire_at_ms);
     }
-    void change(SetValue& set) const { erases(set.size()) ? set.erase(name()) : set.add(name(), {}); }
+    void change(SetValue& set) const { erases(set.size()) ? set.erase(name) : set.add(name, {}); }
     void change(ZsetValue& zset) const {
         if (erases(zset.size())) return zset.erase_ranks(0, 1);
-        zset.put(name(),
-                 increments() ? zset.score(name()).value_or(0) + 1 : static_cast<double>(fresh * 1000));
+        zset.put(name, increments() ? zset.score(name).value_or(0) + 1 : static_cast<double>(fresh * 1000));
     }
     void change(ListValue& list) const {
         if (erases(list.size())) return list.erase(pick % list.size());
@@ -142,13 +150,13 @@ struct Step {
 
     ValueType type;
     uint64_t dice, pick, fresh;
+    std::string name;
 };
 
-inline std::string written_whole(const std::string& cell, WriteStamp stamp, const Step& step) {
+inline std::string written_whole(const std::string& cell, ActorId actor, const Step& step) {
     std::string out;
-    const std::string name = step.name();
-    write_record(out, cell, stamp, step.type, step(cell.empty() ? "" : *view_of(cell).plain_value(), nullptr),
-                 kNoExpiry, step.increments() ? std::optional<std::string_view>(name) : std::nullopt);
+    write_record(out, cell, step.stamp(actor), step.type,
+                 step(cell.empty() ? "" : *view_of(cell).plain_value(), nullptr), kNoExpiry);
     return out;
 }
 
@@ -178,7 +186,7 @@ class PagedFixture : public testing::TestWithParam<ValueType> {
     std::string grown(std::string cell, ActorId actor, int steps) {
         for (int i = 0; i < steps; ++i) {
             const Step next = step();
-            cell = written_whole(cell, {actor, clock_}, next);
+            cell = written_whole(cell, actor, next);
         }
         return cell;
     }

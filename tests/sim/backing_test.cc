@@ -6,7 +6,7 @@
 #include <array>
 #include <set>
 
-#include "tests/sim/leader_clients_fixture.h"
+#include "tests/sim/backed_cluster.h"
 
 namespace torc {
 namespace {
@@ -15,76 +15,6 @@ namespace backing_test_cc {
 using testing::StartsWith;
 
 constexpr std::string_view kOk = "+OK\r\n";
-
-/// Machines `a_`, `b_` and `c_` are the replicas of the hash tag {t}, in that order.
-class BackedCluster : public LeaderClientsFixture {
-  protected:
-    explicit BackedCluster(unsigned nodes, const std::string& coordinators = "auto", unsigned datacenters = 1)
-        : LeaderClientsFixture({.datacenters = datacenters,
-                                .anti_entropy_seconds = 60,
-                                .threads = 2,
-                                .directives = {"--cluster-coordinators", coordinators}},
-                               nodes) {
-        const auto topology = core(0).topology();
-        const auto owners = topology->ring->owners(kShard);
-        for (unsigned machine = 0; machine < nodes; ++machine) {
-            const NodeId id = cluster_.machine(machine).id;
-            if (id == owners[0]) a_ = machine;
-            if (id == owners[1]) b_ = machine;
-            if (id == owners[2]) c_ = machine;
-            if (std::ranges::count(owners, id) == 0) others_.push_back(machine);
-        }
-    }
-
-    /// Cuts these machines off from all others, in both directions.
-    void split(const std::vector<unsigned>& side) {
-        for (const unsigned inside : side) {
-            for (unsigned outside = 0; outside < cluster_.size(); ++outside) {
-                if (std::ranges::count(side, outside) != 0) continue;
-                cluster_.net.cut(inside, outside, true);
-                cluster_.net.cut(outside, inside, true);
-            }
-        }
-    }
-    void settle() {
-        cluster_.run_for(2 * kS);
-        ASSERT_TRUE(run_until(20 * kS, [this] { return cluster_.is_quiet(); }));
-        cluster_.run_for(3 * kS);
-    }
-    void expect_everywhere(const std::string& command, std::string_view reply) {
-        for (unsigned machine = 0; machine < cluster_.size(); ++machine)
-            EXPECT_EQ(ask(machine, command), reply) << command << " on machine " << machine;
-    }
-    bool is_current(unsigned machine) {
-        const int64_t now_ms = cluster_.machine(machine).clock.monotonic_ns() / 1'000'000;
-        return now_ms < core(machine).backers.current_at_ms(kShard) + BackingAnswers::kCurrentMs;
-    }
-    /// Each machine's client sends INCR every 20 ms. Returns the replies, each with the time that it took.
-    std::vector<std::pair<std::string, int64_t>> count_during(const std::vector<unsigned>& machines,
-                                                              int64_t us,
-                                                              const std::function<void(int64_t)>& at) {
-        struct Sent {
-            Reply reply;
-            int64_t sent_us = 0, took_us = -1;
-        };
-        std::vector<Sent> sent;
-        for (int64_t now_us = 0; now_us < us + 3 * kS; now_us += 10 * kMs) {
-            at(now_us);
-            for (const unsigned machine : machines)
-                if (now_us < us && now_us % (20 * kMs) == 0)
-                    sent.push_back({send(machine, kLane, "INCR {t}n"), now_us});
-            cluster_.run_for(10 * kMs);
-            for (Sent& each : sent)
-                if (each.took_us < 0 && !each.reply->empty()) each.took_us = now_us + 10 * kMs - each.sent_us;
-        }
-        std::vector<std::pair<std::string, int64_t>> replies;
-        for (const Sent& each : sent) replies.emplace_back(*each.reply, each.took_us);
-        return replies;
-    }
-
-    const ShardId kShard = shard_of(key_slot("t"));
-    std::vector<unsigned> others_;
-};
 
 enum class Absence : uint8_t { CutOff, Frozen, FrozenWithItsClock };
 
@@ -314,77 +244,6 @@ TEST_P(ThreeBackers, AFlushThatIsSentAgainIsAnsweredOnlyWhenItsFirstAttemptCanNo
 }
 
 INSTANTIATE_TEST_SUITE_P(Backing, ThreeBackers, testing::Values("auto", "one"));
-
-/// The parameter is the number of other elements. Hundreds are kept in pages, and thousands are compared
-/// range by range.
-class RunningTotals : public BackedCluster, public testing::WithParamInterface<int> {
-  protected:
-    RunningTotals() : BackedCluster(3) {
-        for (unsigned machine = 0; machine < cluster_.size(); ++machine) core(machine).least_paged = 512;
-        std::string fields = "HSET {t}hash", members = "ZADD {t}zset";
-        for (int i = 0; i < GetParam(); ++i) {
-            fields += fmt::format(" other-field-{} 1", i);
-            members += fmt::format(" 1 other-member-{}", i);
-        }
-        ask(connect(a_), {fields, members});
-    }
-    /// Each type has the elements `set`, `removed` and `kept`.
-    static std::vector<std::string> increments(int amount) {
-        std::vector<std::string> commands;
-        for (const char* const name : {"set", "removed", "kept"}) {
-            commands.push_back(fmt::format("HINCRBY {{t}}hash {} {}", name, amount));
-            commands.push_back(fmt::format("ZINCRBY {{t}}zset {} {}", amount, name));
-        }
-        return commands;
-    }
-    void run(unsigned machine, const std::vector<std::string>& commands) {
-        for (const std::string& command : commands)
-            ASSERT_THAT(ask(machine, command), testing::Not(StartsWith("-"))) << command;
-    }
-    void cut_off_first_replica_during(const std::vector<std::string>& commands) {
-        cluster_.run_for(kS);
-        isolate(a_);
-        std::vector<Reply> replies;
-        for (const std::string& command : commands) replies.push_back(send(a_, kLane, command));
-        cluster_.run_for(5 * kS);
-        for (const Reply& reply : replies) ASSERT_THAT(*reply, StartsWith("-INDOUBT"));
-    }
-    void heal_and_expect(const std::string& set_removed_kept) {
-        cluster_.net.heal();
-        settle();
-        expect_everywhere("HMGET {t}hash set removed kept", "*3\r\n" + set_removed_kept);
-        expect_everywhere("ZMSCORE {t}zset set removed kept", "*3\r\n" + set_removed_kept);
-    }
-
-    const std::vector<std::string> resets_ = {"HSET {t}hash set 100", "ZADD {t}zset 100 set",
-                                              "HDEL {t}hash removed", "ZREM {t}zset removed"};
-};
-
-TEST_P(RunningTotals, AnIncrementInDoubtUndoesNoLaterWrite) {
-    run(a_, increments(5));
-    cut_off_first_replica_during(increments(1));
-    run(b_, resets_);
-    heal_and_expect(bulk("100") + "$-1\r\n" + bulk("6"));
-}
-
-TEST_P(RunningTotals, AnIncrementInDoubtBringsNoDeletedKeyBack) {
-    run(a_, increments(5));
-    cut_off_first_replica_during(increments(1));
-    run(b_, {"DEL {t}hash {t}zset"});
-    heal_and_expect("$-1\r\n$-1\r\n$-1\r\n");
-}
-
-TEST_P(RunningTotals, AWriteInDoubtUndoesNoLaterIncrement) {
-    cut_off_first_replica_during({});
-    run(b_, increments(5));
-    heal_and_expect(bulk("5") + bulk("5") + bulk("5"));
-    ASSERT_TRUE(run_until(20 * kS, [this] { return is_current(a_); }));
-    cut_off_first_replica_during(resets_);
-    for (int i = 0; i < 2; ++i) run(b_, increments(1));
-    heal_and_expect(bulk("102") + bulk("2") + bulk("7"));
-}
-
-INSTANTIATE_TEST_SUITE_P(Backing, RunningTotals, testing::Values(1, 300, 3000));
 
 class FiveBackers : public BackedCluster {
   protected:

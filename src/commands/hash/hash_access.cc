@@ -17,6 +17,25 @@ void note_dropped_fields(Call& call, std::string_view key, const HashValue& hash
     for (const std::string& name : hash.dropped()) call.keys.note_dropped_field(name);
 }
 
+/// Does the work of store_hash(), and calls put(record) unless it deletes the key or fails.
+template <class Put>
+bool store_with(Call& call, std::string_view key, HashValue& hash, const Put& put) {
+    if (hash.empty()) {
+        if (!hash.dropped().empty()) note_dropped_fields(call, key, hash);
+        call.keys.erase(key);
+        return true;
+    }
+    std::string_view bytes = hash.bytes();
+    if (!collection_fits(call, bytes.size())) return false;
+    if (PageSet* const pages = hash.wants_pages() ? pages_of_value(call.keys, key, {}) : nullptr) {
+        hash.move_to_pages(*pages);
+        bytes = hash.bytes();
+    }
+    if (!hash.dropped().empty()) note_dropped_fields(call, key, hash);
+    put(bytes);
+    return true;
+}
+
 }  // namespace
 
 std::optional<FoundHash> find_hash(Call& call, std::string_view key, unsigned traces) {
@@ -25,6 +44,13 @@ std::optional<FoundHash> find_hash(Call& call, std::string_view key, unsigned tr
     if (value->type != ValueType::hash) return call.refuse(errors::kWrongType);
     return std::make_optional<FoundHash>(*value, call.expiry_now_ms,
                                          named_pages(call.keys, key, value->bytes));
+}
+
+std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view key) {
+    auto found = find_hash(call, key, Keyspace::kUsed);
+    if (found && found->fields.expiring() && !call.keys.may_drop_expired_fields(key))
+        found->fields.keep_expired();
+    return found;
 }
 
 bool prefetch_field(const Lookahead& ahead) {
@@ -42,34 +68,31 @@ bool put_field(Call& call, HashValue& hash, std::string_view name, std::string_v
         static_cast<uint64_t>(limits.hash_listpack_entries.load(std::memory_order_relaxed));
     const auto max_bytes =
         static_cast<uint64_t>(limits.hash_listpack_value_bytes.load(std::memory_order_relaxed));
-    if (hash.size() > max_fields || name.size() > max_bytes || value.size() > max_bytes) hash.outgrow();
+    if (hash.size_with_expired() > max_fields || name.size() > max_bytes || value.size() > max_bytes)
+        hash.outgrow();
     return is_new;
 }
 
 bool store_hash(Call& call, std::string_view key, HashValue& hash, int64_t expire_at_ms,
                 std::optional<std::string_view> incremented) {
-    if (hash.empty()) {
-        if (!hash.dropped().empty()) note_dropped_fields(call, key, hash);
-        call.keys.erase(key);
-        return true;
-    }
-    std::string_view bytes = hash.bytes();
-    if (!collection_fits(call, bytes.size())) return false;
-    if (PageSet* const pages = hash.wants_pages() ? pages_of_value(call.keys, key, {}) : nullptr) {
-        hash.move_to_pages(*pages);
-        bytes = hash.bytes();
-    }
-    if (!hash.dropped().empty()) note_dropped_fields(call, key, hash);
-    if (incremented)
-        call.keys.put_incremented(key, ValueType::hash, bytes, expire_at_ms, *incremented);
-    else
-        call.keys.put(key, ValueType::hash, bytes, expire_at_ms);
-    return true;
+    return store_with(call, key, hash, [&](std::string_view bytes) {
+        if (incremented)
+            call.keys.put_incremented(key, ValueType::hash, bytes, expire_at_ms, *incremented);
+        else
+            call.keys.put(key, ValueType::hash, bytes, expire_at_ms);
+    });
 }
 
-void store_hash_after_reply(Call& call, std::string_view key, FoundHash& found, size_t mark) {
+void store_hash_after_reply(Call& call, std::string_view key, FoundHash& found, FieldChange change,
+                            size_t mark) {
     const size_t end = call.reply.position();
-    if (store_hash(call, key, found)) return;
+    const auto put = [&](std::string_view bytes) {
+        if (change == FieldChange::expiry)
+            call.keys.put_field_expiries(key, bytes, found.expire_at_ms);
+        else
+            call.keys.put(key, ValueType::hash, bytes, found.expire_at_ms);
+    };
+    if (store_with(call, key, found.fields, put)) return;
     const std::string error(call.reply.buffer().view().substr(end));
     call.reply.rewind(mark);
     call.reply.raw(error);

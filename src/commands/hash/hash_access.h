@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "commands/call.h"
+#include "commands/hash/hash_replication.h"
 #include "commands/lookahead.h"
 #include "types/hash/hash_value.h"
 
@@ -23,9 +24,7 @@ struct FoundHash {
 /// Returns nothing after replying with WRONGTYPE. Keyspace::look() explains `traces`.
 std::optional<FoundHash> find_hash(Call& call, std::string_view key,
                                    unsigned traces = Keyspace::kCounted | Keyspace::kUsed);
-inline std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view key) {
-    return find_hash(call, key, Keyspace::kUsed);
-}
+std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view key);
 
 /// For the row of a command whose first argument after the key is a field's name.
 bool prefetch_field(const Lookahead& ahead);
@@ -49,6 +48,7 @@ inline bool store_hash(Call& call, std::string_view key, FoundHash& found) {
     return store_hash(call, key, found.fields, found.expire_at_ms);
 }
 /// Stores the hash of a command that has already replied. An error replaces the reply from `mark` on.
-void store_hash_after_reply(Call& call, std::string_view key, FoundHash& found, size_t mark);
+void store_hash_after_reply(Call& call, std::string_view key, FoundHash& found, FieldChange change,
+                            size_t mark);
 
 }  // namespace torc

@@ -129,7 +129,7 @@ int64_t expire_field(Call& call, HashValue& hash, std::string_view name, int64_t
 /// Replies an array with an element for each name, and stores the hash if a field has changed.
 /// `change(name, field)` replies the element and returns whether it changed the field, which may be missing.
 template <class Change>
-void change_fields(Call& call, FoundHash& found, Args names, const Change& change) {
+void change_fields(Call& call, FoundHash& found, Args names, FieldChange kind, const Change& change) {
     const size_t mark = call.reply.position();
     bool changed = false;
     call.reply.array(names.size());
@@ -138,7 +138,7 @@ void change_fields(Call& call, FoundHash& found, Args names, const Change& chang
         call.keys.note_changed_field(name);
         changed = true;
     }
-    if (changed) store_hash_after_reply(call, call.args[1], found, mark);
+    if (changed) store_hash_after_reply(call, call.args[1], found, kind, mark);
 }
 
 /// Reads the arguments after the time of HEXPIRE. Returns false if it has replied with an error.
@@ -169,15 +169,17 @@ void expire_fields(Call& call, ExpiryUnit unit) {
     Condition condition = Condition::none;
     Args names;
     if (!read_expire_options(call, condition, names)) return;
-    change_fields(call, *found, names, [&](std::string_view name, const std::optional<HashField>& field) {
-        if (!field) {
-            call.reply.integer(kNoField);
-            return false;
-        }
-        const bool goes = allowed(condition, field->expire_at_ms, *at_ms);
-        call.reply.integer(goes ? expire_field(call, found->fields, name, *at_ms) : kConditionNotMet);
-        return goes;
-    });
+    change_fields(
+        call, *found, names, FieldChange::expiry,
+        [&](std::string_view name, const std::optional<HashField>& field) {
+            if (!field) {
+                call.reply.integer(kNoField);
+                return false;
+            }
+            const bool goes = allowed(condition, field->expire_at_ms, *at_ms);
+            call.reply.integer(goes ? expire_field(call, found->fields, name, *at_ms) : kConditionNotMet);
+            return goes;
+        });
 }
 
 void hexpire(Call& call) {
@@ -232,12 +234,13 @@ void hpersist(Call& call) {
     if (!found) return;
     const auto names = field_names(call, 2);
     if (!names) return;
-    change_fields(call, *found, *names, [&](std::string_view name, const std::optional<HashField>& field) {
-        const bool has_expiry = field && field->expire_at_ms != kNoExpiry;
-        if (has_expiry) found->fields.set_expiry(name, kNoExpiry);
-        call.reply.integer(has_expiry ? kDone : field ? kNoTtl : kNoField);
-        return has_expiry;
-    });
+    change_fields(call, *found, *names, FieldChange::expiry,
+                  [&](std::string_view name, const std::optional<HashField>& field) {
+                      const bool has_expiry = field && field->expire_at_ms != kNoExpiry;
+                      if (has_expiry) found->fields.set_expiry(name, kNoExpiry);
+                      call.reply.integer(has_expiry ? kDone : field ? kNoTtl : kNoField);
+                      return has_expiry;
+                  });
 }
 
 /// The arguments of HGETEX or HSETEX after the key, which may come in any order. The methods return false if
@@ -297,7 +300,7 @@ void hgetex(Call& call) {
     auto found = find_hash_to_change(call, call.args[1]);
     FieldOptions options;
     if (!found || !options.read(call)) return;
-    change_fields(call, *found, options.fields,
+    change_fields(call, *found, options.fields, FieldChange::expiry,
                   [&](std::string_view name, const std::optional<HashField>& field) {
                       field ? call.reply.bulk(field->value) : call.reply.null();
                       if (field && options.persist && field->expire_at_ms != kNoExpiry)
@@ -315,10 +318,11 @@ void hgetdel(Call& call) {
     if (!found) return;
     const auto names = field_names(call, 2);
     if (!names) return;
-    change_fields(call, *found, *names, [&](std::string_view name, const std::optional<HashField>& field) {
-        field ? call.reply.bulk(field->value) : call.reply.null();
-        return field && found->fields.erase(name);
-    });
+    change_fields(call, *found, *names, FieldChange::value,
+                  [&](std::string_view name, const std::optional<HashField>& field) {
+                      field ? call.reply.bulk(field->value) : call.reply.null();
+                      return field && found->fields.erase(name);
+                  });
 }
 
 void hsetex(Call& call) {

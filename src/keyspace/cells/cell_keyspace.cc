@@ -135,7 +135,7 @@ void CellKeyspace::settle(std::string_view key) {
     if (found == nullptr) return;
     const Draft draft = std::move(*found);
     drafts_.erase(drafts_.begin() + (found - drafts_.data()));
-    put_value(key, draft.type, draft.record, draft.expire_at_ms, {});
+    put_value(key, draft.type, draft.record, draft.expire_at_ms);
 }
 
 uint64_t CellKeyspace::memory_usage(std::string_view key) {
@@ -289,34 +289,48 @@ void CellKeyspace::store(const KeyRef& key, std::string_view cell, const CellVie
 
 void CellKeyspace::put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
     if (__builtin_expect(run_.pages.cold.read_in_place, 0) && put_draft(key, type, bytes, expire_at_ms)) return;
-    put_value(key, type, bytes, expire_at_ms, {});
+    put_value(key, type, bytes, expire_at_ms);
     drop_draft(key);
 }
 
 void CellKeyspace::put_incremented(std::string_view key, ValueType type, std::string_view bytes,
                                    int64_t expire_at_ms, std::string_view element) {
     if (run_.is_linearizable) return put(key, type, bytes, expire_at_ms);  // no other node adds to it
-    if (type == ValueType::string) {
-        const KeyRef at = ref(key);
-        const std::string_view old = countable(at);
-        return write_sum(out_, old, stamp(old), bytes) ? store(at, out_) : put(key, type, bytes, expire_at_ms);
-    }
-    if (draft_of(key) == nullptr) return put_value(key, type, bytes, expire_at_ms, element);
-    const std::string record(bytes);  // which may be the draft's
+    if (type != ValueType::string)
+        return put_after_draft(key, {type, bytes, expire_at_ms}, {Intent::increment, element});
+    const KeyRef at = ref(key);
+    const std::string_view old = countable(at);
+    write_sum(out_, old, stamp(old), bytes) ? store(at, out_) : put(key, type, bytes, expire_at_ms);
+}
+
+void CellKeyspace::put_field_expiries(std::string_view key, std::string_view bytes, int64_t expire_at_ms) {
+    if (run_.is_linearizable || mutant("field-expiry-rewrites"))
+        return put(key, ValueType::hash, bytes, expire_at_ms);
+    put_after_draft(key, {ValueType::hash, bytes, expire_at_ms}, {Intent::set_expiry});
+}
+
+bool CellKeyspace::may_drop_expired_fields(std::string_view key) {
+    return run_.is_linearizable || run_.cells->has_all_renewals(ref(key).shard()) ||
+           mutant("stale-fields-dropped");
+}
+
+void CellKeyspace::put_after_draft(std::string_view key, const Value& value, const WriteIntent& intent) {
+    if (draft_of(key) == nullptr) return put_value(key, value.type, value.bytes, value.expire_at_ms, intent);
+    const std::string record(value.bytes);  // which may be the draft's
     settle(key);
-    put_value(key, type, record, expire_at_ms, element);
+    put_value(key, value.type, record, value.expire_at_ms, intent);
 }
 
 void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_view bytes,
-                             int64_t expire_at_ms, std::optional<std::string_view> incremented) {
+                             int64_t expire_at_ms, const WriteIntent& intent) {
     const KeyRef at = ref(key);
-    if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, incremented.has_value());
+    if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, intent);
     std::string_view old = bytes_of(at);
     const bool overwrites = !old.empty();
     CellView before = overwrites ? CellView::of_valid(old) : CellView();
     if (__builtin_expect(hidden(before), 0) && !given_stamp) {
         if (before.has_late_additions())
-            return put_beside_late_additions(at, {type, bytes, expire_at_ms}, incremented);
+            return put_beside_late_additions(at, {type, bytes, expire_at_ms}, intent);
         if (split_began(run_) != 0) {
             delete_if_expired(at);  // marks the key's end, for the blind additions that may still arrive
             before = CellView::of_valid(old = bytes_of(at));
@@ -330,13 +344,15 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     const bool wants_edit = old.size() >= cluster.least_patched / kEditedFraction && old.size() <= kMostEdited;
     edit_.clear();
     WriteStamp next = stamp(old);
-    if (incremented) mark_increment(next, run_, at.shard());
+    set_intent(next, intent, run_, at.shard());
+    // The elements of an expired key must not keep their dots, which a concurrent deletion covers.
+    const bool starts_anew = is_paged_cell(old) || (hidden(before) && !mutant("expired-elements-kept"));
     if (keeps_values)
         write_value(out_, whole_of(at), next, bytes, expire_at_ms, type);
     else if (is_sibling_type(type))
         write_value(out_, run_.is_linearizable ? std::string_view() : old, next, bytes, expire_at_ms, type);
     else
-        write_record(out_, without_pages(old), next, type, bytes, expire_at_ms, incremented,
+        write_record(out_, starts_anew ? without_collections(old) : old, next, type, bytes, expire_at_ms,
                      wants_edit ? &edit_ : nullptr);
     store(at, out_, overwrites ? &before : nullptr, edit_);
     if (overwrites && run_.touch && cached_record_ != nullptr) run_.store.touch(cached_record_, run_.now_ms);
@@ -346,14 +362,16 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
 
 /// The command has found no key. So its write is concurrent with the additions, and must not replace them.
 void CellKeyspace::put_beside_late_additions(const KeyRef& key, const Value& value,
-                                             std::optional<std::string_view> incremented) {
+                                             const WriteIntent& intent) {
     delete_if_expired(key);
     const std::string_view old = whole_of(key);
     std::string written;
+    WriteStamp next = stamp(old);
+    next.intent = intent;
     if (is_sibling_type(value.type))
-        write_value(written, {}, stamp(old), value.bytes, value.expire_at_ms, value.type);
+        write_value(written, {}, next, value.bytes, value.expire_at_ms, value.type);
     else
-        write_record(written, {}, stamp(old), value.type, value.bytes, value.expire_at_ms, incremented);
+        write_record(written, {}, next, value.type, value.bytes, value.expire_at_ms);
     merge_cells(out_, old, written, run_.siblings.most(key.bytes));
     store(key, out_);
     note_ready(key.bytes);
@@ -479,7 +497,7 @@ void CellKeyspace::set_expiry(std::string_view key, int64_t at_ms) {
     if (value->type == ValueType::string && value->expire_at_ms != kNoExpiry && run_.store.log_enabled())
         page_string(at);
     const std::string_view old = bytes_of(at);
-    if (is_paged_cell(old)) return put_paged(at, visible(at)->bytes, at_ms, false);
+    if (is_paged_cell(old)) return put_paged(at, visible(at)->bytes, at_ms);
     write_expiry(out_, old, stamp(old), at_ms);
     store(at, out_);
 }
@@ -582,20 +600,18 @@ bool CellKeyspace::trim(std::string_view key, std::span<const OthersCell> others
         known.push_back(CellView::parse(other.cell)->context());
     }
     const Context own = CellView::of_valid(mine).context();
-    const auto may = [&](const Dot& entry) {
-        return (ended(entry, own) || mutant("entry-retired-early")) &&
-               std::ranges::all_of(known, [&](const Context& context) { return context.covers(entry); });
+    const auto is_everywhere = [&known](const Dot& dot) {
+        return std::ranges::all_of(known, [&dot](const Context& context) { return context.covers(dot); });
     };
-    if (trim_cell(out_, mine, may)) {
-        ClusterCounters::add(run_.cells->cluster().counters.entries_retired,
-                             listed_entries(mine) - listed_entries(out_));
-    } else if (needs_fold(mine, may)) {
-        const auto view = CellView::parse(mine);
-        std::string sum;
-        write_value(out_, mine, stamp(mine), view->value(sum), view->expire_at_ms());
-    } else if (!write_totals(out_, mine, stamp(mine), may)) {
+    const auto may_retire = [&](const Dot& entry) {
+        return (ended(entry, own) || mutant("entry-retired-early")) && is_everywhere(entry);
+    };
+    ClusterCore& cluster = run_.cells->cluster();
+    if (trim_cell(out_, mine, may_retire))
+        ClusterCounters::add(cluster.counters.entries_retired, listed_entries(mine) - listed_entries(out_));
+    else if (!cluster.members_read_origins.load() ||
+             !write_fold(out_, mine, stamp(mine), {may_retire, is_everywhere}))
         return false;
-    }
     replace(at, out_);
     return true;
 }
@@ -791,13 +807,13 @@ void CellKeyspace::prepare_put(std::string_view key, std::string_view record, in
 }
 
 void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms,
-                             bool increments) {
+                             const WriteIntent& intent) {
     CellView head = CellView::of_valid(bytes_of(key));
     head.keep_digest();
     OpenedCell& opened = open(key, page_owner(ValueType::list, record)->collection);
-    if (increments) opened.mark_increment();
+    if (is_increment(intent.kind)) opened.mark_increment();
     WriteStamp write = stamp(head.bytes());
-    if (increments) mark_increment(write, run_, key.shard());
+    set_intent(write, intent, run_, key.shard());
     const CellView next = opened.write(out_, patch_, head, write, record, expire_at_ms);
     store_head(key, opened.pages().all, head, next);
     run_.cells->note_delta(key, patch_);
@@ -842,9 +858,8 @@ void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView&
     note_ready(key.bytes);
 }
 
-/// Returns the cell without its paged value, for a write that replaces the value.
-std::string_view CellKeyspace::without_pages(std::string_view cell) {
-    if (!is_paged_cell(cell)) return cell;
+/// Returns the cell without its collections or paged value, for a write that replaces the value.
+std::string_view CellKeyspace::without_collections(std::string_view cell) {
     Cell rest = decode_valid_cell(cell);
     if (read_string_head(rest)) rest.siblings[0].type = ValueType::string;  // it has no layout byte
     rest.collections.clear();

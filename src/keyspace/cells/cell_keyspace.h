@@ -50,6 +50,8 @@ class CellKeyspace final : public StoreKeyspace {
     void put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
     void put_incremented(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
                          std::string_view element) override;
+    void put_field_expiries(std::string_view key, std::string_view bytes, int64_t expire_at_ms) override;
+    bool may_drop_expired_fields(std::string_view key) override;
     std::span<char> edit(std::string_view key) override;
     bool erase(std::string_view key) override;
     void set_expiry(std::string_view key, int64_t at_ms) override;
@@ -146,13 +148,14 @@ class CellKeyspace final : public StoreKeyspace {
     std::string_view countable(const KeyRef& key);
     void delete_if_expired(const KeyRef& key);
     void delete_expired(const KeyRef& key);
-    void put_beside_late_additions(const KeyRef& key, const Value& value,
-                                   std::optional<std::string_view> incremented);
+    void put_beside_late_additions(const KeyRef& key, const Value& value, const WriteIntent& intent);
     /// What the command sees of the key: nothing when it's absent, deleted or expired.
     std::optional<Value> visible(const KeyRef& key);
     std::string_view bytes_of(const KeyRef& key);  // of its cell; empty: none
     void put_value(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
-                   std::optional<std::string_view> incremented);
+                   const WriteIntent& intent = {});
+    /// Like put_value(), for a write that can't be joined with the key's draft.
+    void put_after_draft(std::string_view key, const Value& value, const WriteIntent& intent);
     /// `before`: a view of the present cell, if one is at hand. `edit`: that makes `cell` of it, or empty.
     void replace(const KeyRef& key, std::string_view cell, const CellView* before = nullptr,
                  std::string_view edit = {});
@@ -185,9 +188,10 @@ class CellKeyspace final : public StoreKeyspace {
     PageSet& pages_of_head(const KeyRef& key, std::string_view head);
     /// As bytes_of(), and never a head.
     std::string_view whole_of(const KeyRef& key);
-    std::string_view without_pages(std::string_view cell);
+    std::string_view without_collections(std::string_view cell);
     std::optional<std::string> whole_if_shrunk(PageSet& pages) const;
-    void put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms, bool increments);
+    void put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms,
+                   const WriteIntent& intent = {});
     void page_string(const KeyRef& key);
     void store_head(const KeyRef& key, PageSet& pages, const CellView& before, const CellView& after);
     size_t take_deltas(std::span<const std::string_view> pairs);

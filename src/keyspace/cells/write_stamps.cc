@@ -28,12 +28,15 @@ WriteStamp next_write_stamp(const RunningCommand& run, std::string_view old) {
             .pushes_to_front = run.pushes_to_front};
 }
 
-void mark_increment(WriteStamp& stamp, const RunningCommand& run, ShardId shard) {
+void set_intent(WriteStamp& stamp, const WriteIntent& intent, const RunningCommand& run, ShardId shard) {
+    if (intent.kind == Intent::store) return;
     const ClusterCore& cluster = run.cells->cluster();
-    stamp.increments = true;
-    stamp.may_use_origins = cluster.members_read_origins.load(std::memory_order_relaxed);
-    if (stamp.may_use_origins && !mutant("increments-cross-cut"))
-        stamp.replica_lost = cluster.cells[shard].replica_lost.load(std::memory_order_relaxed);
+    const bool increments = is_increment(intent.kind);
+    stamp.intent = intent;
+    if (!cluster.members_read_origins.load(std::memory_order_relaxed))
+        stamp.intent.kind = increments ? Intent::increment_without_origin : Intent::store;
+    else if (increments && !mutant("increments-cross-cut"))
+        stamp.least_birth = cluster.cells[shard].replica_lost.load(std::memory_order_relaxed);
 }
 
 }  // namespace torc

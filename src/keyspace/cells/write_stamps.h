@@ -14,8 +14,8 @@ namespace torc {
 
 /// For a write that follows the cell `old`. The stamp is above all that were ever issued there.
 WriteStamp next_write_stamp(const RunningCommand& run, std::string_view old);
-/// Marks the write as an increment of an element of a key in this shard.
-void mark_increment(WriteStamp& stamp, const RunningCommand& run, ShardId shard);
+/// Gives the write to a key of this shard its intent, or the nearest one that all members understand.
+void set_intent(WriteStamp& stamp, const WriteIntent& intent, const RunningCommand& run, ShardId shard);
 
 /// WriteStamp::split_began for the command's keys.
 inline Stamp split_began(const RunningCommand& run) {

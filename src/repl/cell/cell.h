@@ -126,16 +126,10 @@ class CellView {
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
                  int64_t expire_at_ms, ValueType type = ValueType::string);
 /// The key becomes this collection. Elements that the old one has too stay what they are; so does the expiry,
-/// if it's the same. `incremented_name`: the element to which the write has added a number; what others add
-/// to it meanwhile counts, too. `edit`, if given, is replaced by the write's edit (cell_edit.h), or stays as
-/// it is if the write has none.
+/// if it's the same. The stamp's intent says how the changed ones merge. `edit`, if given, is replaced by the
+/// write's edit (cell_edit.h), or stays as it is if the write has none.
 void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
-                  std::string_view record, int64_t expire_at_ms,
-                  std::optional<std::string_view> incremented_name = {}, std::string* edit = nullptr);
-/// Elements that writers have incremented who have all ended (repl/cell/cell_trim.h) become plain ones. False, and `out`
-/// unspecified, when there are none.
-bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,
-                  const std::function<bool(const Dot&)>& has_ended);
+                  std::string_view record, int64_t expire_at_ms, std::string* edit = nullptr);
 /// Leaves a tombstone (or nil). `has_expired`: its time had come, and has for what others have written to it meanwhile
 /// without knowing.
 void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool has_expired = false);
@@ -144,7 +138,7 @@ void write_end_of_key(std::string& out, std::string_view old, WriteStamp stamp);
 /// The values stay as they are; kNoExpiry: PERSIST.
 void write_expiry(std::string& out, std::string_view old, WriteStamp stamp, int64_t expire_at_ms);
 /// Values and expiry stay. False, and `out` is unspecified, when the actor's running total would overflow, or
-/// a blind SET hides totals. The caller then writes the sum as a value.
+/// the stamp is behind that of a blind SET. The caller then writes the sum as a value.
 bool write_add(std::string& out, std::string_view old, WriteStamp stamp, int64_t amount);
 /// The same for INCRBYFLOAT, exact to 17 decimals. False, too, for an amount of 10^37 or more: the caller may
 /// write the sum as a value instead.

@@ -48,7 +48,7 @@ struct CellDelta {
     std::string_view changes;
     // Both need bus version 11.
     bool is_in_split = false;    // see WriteStamp::split_began
-    bool keeps_origins = false;  // its increment is an Increment::with_origin
+    bool keeps_origins = false;  // its intent is Intent::increment or Intent::set_expiry
 };
 /// Returns nothing if the header is malformed. The changes aren't checked.
 std::optional<CellDelta> read_delta(std::string_view bytes);

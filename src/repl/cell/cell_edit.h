@@ -3,7 +3,7 @@
 // validation. The hash proves that both have come to the same bytes.
 //
 //   [0x60][hash of the cell after 8][varint: the write's entry of the context][varint: its stamp, above the
-//   entry's][varint: the key's expiry plus one][Increment 1][the change, see types/single_change.h]
+//   entry's][varint: the key's expiry plus one][Intent 1][the change, see types/single_change.h]
 //
 // Pure functions of bytes; thread-safe.
 #pragma once
@@ -28,7 +28,7 @@ inline bool is_edit(std::string_view cell) {
 /// Replaces `out` by the edit that turns `old` into `cell`. The other arguments are those with which
 /// edit_single() has made `cell`, and the change has a description.
 void write_edit(std::string& out, const CollectedCell& old, const NextWrite& write,
-                const SingleChange& change, Increment increment, std::string_view cell);
+                const SingleChange& change, Intent intent, std::string_view cell);
 
 /// Replaces `out` by the cell after the write, with the local flag of `old`, which is sound and no head. That
 /// cell is sound, and has seen all that `old` has. False, and `out` is unspecified, when the edit is

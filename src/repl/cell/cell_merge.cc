@@ -62,6 +62,20 @@ void merge_siblings(List& out, List& local, const Cell& local_cell, List& incomi
     }
 }
 
+/// Drops the folds (cell_trim.h) of `cell` that raced with a SET or DEL in `other`. That write has seen all
+/// that was folded. Returns true if there was one.
+bool drop_overtaken_folds(Cell& cell, const Cell& other) {
+    const auto overtakes = [&cell](const Sibling& write) {
+        // A write that saw no totals was made without a copy of the counter.
+        return !write.is_fold && !write.saw.empty() && !covers(cell, write.dot);
+    };
+    const size_t before = cell.siblings.size();
+    erase_from(cell.siblings, [&](const Sibling& value) {
+        return value.is_fold && !covers(other, value.dot) && std::ranges::any_of(other.siblings, overtakes);
+    });
+    return cell.siblings.size() != before;
+}
+
 /// Contexts and totals: of each (actor, birth) the later stamp. What one side has retired goes.
 template <class List>
 void merge_latest(List& out, const List& local, const Cell& local_cell, const List& incoming,
@@ -177,6 +191,8 @@ bool succeeds_across_deletion(std::string_view local, std::string_view incoming)
     result.floor = std::max(local.floor, incoming.floor);
     difference.from_local = local.floor < result.floor;
     difference.from_incoming = incoming.floor < result.floor;
+    if (drop_overtaken_folds(local, incoming)) difference = {true, true};
+    if (drop_overtaken_folds(incoming, local)) difference = {true, true};
     merge_latest(result.context, local.context, local, incoming.context, incoming, difference);
     if (result.floor != 0) {
         // Only of cells that nobody should have made: trim_cell() keeps the last entry.

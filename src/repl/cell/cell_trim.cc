@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "repl/cell/cell.h"
+#include "repl/cell/cell_write.h"
 #include "repl/collection/cell_value.h"
 #include "repl/collection/collection.h"
 #include "repl/versions/cell_codec.h"
@@ -37,6 +39,17 @@ bool counts(const Cell& cell, const Dot& entry) {
     }
     return !has_value ||
            !std::ranges::all_of(cell.siblings, [&](const Sibling& s) { return s.nil || has_seen(s); });
+}
+
+/// True if nothing but its total keeps an entry from being retired. All replicas must have the siblings,
+/// since a concurrent write drops the fold, and so whatever that has replaced.
+bool may_fold_counter(const Cell& cell, const FoldTests& tests) {
+    const auto keeps_its_entry = [&](const Total& total) {
+        const Dot* const entry = find_entry(cell.context, total.dot);
+        return counts(cell, *entry) && !names_something(cell, *entry) && tests.may_retire(*entry);
+    };
+    return std::ranges::any_of(cell.totals, keeps_its_entry) &&
+           std::ranges::all_of(cell.siblings, tests.is_everywhere, &Sibling::dot);
 }
 
 }  // namespace
@@ -92,14 +105,26 @@ bool trim_cell(std::string& out, std::string_view cell_bytes, const EntryTest& m
     return true;
 }
 
-bool needs_fold(std::string_view cell_bytes, const EntryTest& may) {
-    const auto view = CellView::parse(cell_bytes);
-    if (!view->exists() || view->siblings() > 1 || view->type() != ValueType::string) return false;
-    const Cell cell = decode_valid_cell(cell_bytes);
-    return std::ranges::any_of(cell.totals, [&](const Total& total) {
-        const Dot* const entry = find_entry(cell.context, total.dot);
-        return counts(cell, *entry) && !names_something(cell, *entry) && may(*entry);
-    });
+bool write_fold(std::string& out, std::string_view cell_bytes, WriteStamp stamp, const FoldTests& tests) {
+    Cell cell = decode_valid_cell(cell_bytes);
+    const CellView view = CellView::of_valid(cell_bytes);
+    if (!view.exists() || view.siblings() > 1) return false;
+    if (view.type() == ValueType::string && !may_fold_counter(cell, tests)) return false;
+    const Dot dot = issue_dot(cell, stamp);
+    std::string folded;
+    if (view.type() == ValueType::string) {
+        cell.siblings = {{.dot = dot,
+                          .bytes = view.value(folded),
+                          .saw = {cell.totals.begin(), cell.totals.end()},
+                          .is_fold = !mutant("fold-undoes-removal")}};
+    } else {
+        if (cell.collections.size() != 1 || !fold_totals(folded, cell.collections[0], dot, tests))
+            return false;
+        cell.collections = {folded};
+    }
+    encode_cell(out, cell);
+    // Expiries that a blind SET has overridden count again once a later value replaces that SET's.
+    return CellView::of_valid(out).expire_at_ms() == view.expire_at_ms();
 }
 
 }  // namespace torc

@@ -15,7 +15,6 @@
 #include "repl/collection/collected_cell.h"
 #include "repl/collection/collection.h"
 #include "repl/collection/collection_edit.h"
-#include "repl/collection/collection_parts.h"
 #include "repl/collection/single_edit.h"
 #include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
@@ -138,9 +137,11 @@ bool may_continue(const PlainCell& old, WriteStamp stamp) {
 }
 
 bool add(std::string& out, std::string_view old, WriteStamp stamp, const Decimal& amount) {
-    stamp.increments = true;
+    stamp.intent.kind = Intent::increment;
     Cell cell = decode_valid_cell(old);
-    if (hides_totals(cell)) return false;
+    // A total that a blind SET hides would count whole again if it grew.
+    stamp.least_birth = totals_hidden_before(cell);
+    if (stamp.stamp <= stamp.least_birth) return false;
     // An expiry that a race left on a deleted key isn't this new key's.
     if (winning_value(cell) == nullptr && !has_unseen(cell, nullptr) && cell.collections.empty())
         clear_expiries(cell);
@@ -159,21 +160,20 @@ bool add(std::string& out, std::string_view old, WriteStamp stamp, const Decimal
 /// write_record() for what commands mostly do: the next version of a cell that is one collection. False where it's
 /// something else.
 bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
-                std::string_view record, int64_t at_ms, const Incremented& incremented, std::string* edit) {
+                std::string_view record, int64_t at_ms, std::string* edit) {
     const auto cell = read_valid_collected(old);
     const auto entry = cell && cell->type == type ? continued_entry(*cell, stamp) : std::nullopt;
     if (!entry) return false;
     const NextWrite write{*entry, stamp.stamp, at_ms};
     const SingleChange change(type, cell->record, record, SingleChange::Source::own);
-    const Increment increment = change.come ? incremented.of(change.come->name) : Increment::none;
-    if (edit_single(out, *cell, write, change, record, increment)) {
-        if (edit != nullptr && change.has_description())
-            write_edit(*edit, *cell, write, change, increment, out);
+    const Intent intent = change.come ? stamp.intent.of(change.come->name) : Intent::store;
+    if (edit_single(out, *cell, write, change, record, intent)) {
+        if (edit != nullptr && change.has_description()) write_edit(*edit, *cell, write, change, intent, out);
         return true;
     }
     static thread_local std::string collection;
     collection.clear();
-    if (!edit_collection(collection, cell->head(), record, write.dot(*cell), incremented)) return false;
+    if (!edit_collection(collection, cell->head(), record, write.dot(*cell), stamp.intent)) return false;
     write_collected(out, *cell, write, collection);
     release_if_large(collection);
     return true;
@@ -230,41 +230,22 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
 }
 
 void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
-                  std::string_view record, int64_t expire_at_ms,
-                  std::optional<std::string_view> incremented_name, std::string* edit) {
+                  std::string_view record, int64_t expire_at_ms, std::string* edit) {
     const int64_t at_ms = stored_expiry(expire_at_ms, stamp);
     // The cell alone tells the key's expiry.
     std::string without_expiry;
     if (type == ValueType::hash && hash_end(record)) record = without_expiry = with_key_expiry(record, kNoExpiry);
-    stamp.increments = incremented_name.has_value();
-    const Incremented incremented{increment_of(stamp), incremented_name.value_or("")};
-    const bool is_whole = needs_whole_collection(type, stamp);
-    if (!is_whole && write_next(out, old, stamp, type, record, at_ms, incremented, edit)) return;
+    if (!needs_whole_collection(type, stamp) && write_next(out, old, stamp, type, record, at_ms, edit))
+        return;
     Cell cell = decode_valid_cell(old);
     const std::string_view before = shown_of_type(cell, type);
     const Dot dot = issue_dot(cell, stamp);
     std::string collection;
-    if (is_whole)
-        write_whole_collection(collection, before, type, record, dot, incremented, stamp);
-    else
-        write_collection(collection, before, type, record, dot, incremented);
+    write_collection(collection, before, type, record, dot, stamp);
     cell.collections = {collection};
     if (before.empty()) clear_expiries(cell);
     cover_all_but_collection(cell, dot, at_ms);
     encode_cell(out, cell);
-}
-
-bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,
-                  const std::function<bool(const Dot&)>& has_ended) {
-    Cell cell = decode_valid_cell(old);
-    if (cell.collections.size() != 1) return false;
-    const Dot dot = issue_dot(cell, stamp);
-    std::string collection;
-    const auto may_go = [&](const Dot& part) { return same_entry(part, dot) || has_ended(part); };
-    if (!store_totals(collection, cell.collections[0], dot, may_go)) return false;
-    cell.collections = {collection};
-    encode_cell(out, cell);
-    return true;
 }
 
 void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool has_expired) {
@@ -322,7 +303,7 @@ bool write_add_decimal(std::string& out, std::string_view old, WriteStamp stamp,
 bool write_sum(std::string& out, std::string_view old, WriteStamp stamp, std::string_view sum) {
     const CellView view = old.empty() ? CellView() : CellView::of_valid(old);
     std::string old_text, new_text;
-    const auto before = view.exists() ? parse_decimal(view.value(old_text)) : Decimal{};
+    const auto before = view.exists() ? parse_rounded(view.value(old_text)) : Decimal{};
     auto amount = parse_decimal(sum);
     return before && amount && subtract_decimal(*amount, *before) && add(out, old, stamp, *amount) &&
            CellView::of_valid(out).value(new_text) == sum;

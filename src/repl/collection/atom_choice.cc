@@ -5,6 +5,7 @@
 
 #include "repl/collection/cell_value.h"
 #include "repl/collection/collection_parts.h"
+#include "repl/collection/field_expiry.h"
 #include "repl/collection/racing_groups.h"
 
 namespace torc {
@@ -56,9 +57,10 @@ void AtomChoice::choose(std::span<const Atom> all) {
 }
 
 void AtomChoice::choose_one(std::span<const Atom> atoms) {
-    if (atoms.size() == 1 && is_part(atoms[0])) return shown.push_back(atoms[0]);
-    std::vector<Atom> stored, parts;
-    for (const Atom& atom : atoms) (atom.role == Atom::Role::added ? parts : stored).push_back(atom);
+    if (atoms.size() == 1 && is_part(atoms[0])) return show(atoms, {});
+    std::vector<Atom> stored, parts, expiries;
+    for (const Atom& atom : atoms)
+        (is_expiry(atom) ? expiries : atom.role == Atom::Role::added ? parts : stored).push_back(atom);
     // The cap goes by origins, which no increment changes. Otherwise two replicas could each drop the value
     // that the other keeps.
     for (; stored.size() > max_siblings_; ++dropped)
@@ -72,11 +74,16 @@ void AtomChoice::choose_one(std::span<const Atom> atoms) {
         stored.pop_back();
     }
     for (Atom& atom : stored) atom.role = Atom::Role::beaten;
+    std::erase_if(expiries, [&](const Atom& expiry) {
+        const auto is_named = [&expiry](const Atom& atom) { return applies_to(expiry, atom); };
+        return std::ranges::none_of(parts, is_named) && std::ranges::none_of(stored, is_named);
+    });
     beside.insert(beside.end(), stored.begin(), stored.end());
-    show(parts);
+    if (!parts.empty()) show(parts, expiries);
+    beside.insert(beside.end(), expiries.begin(), expiries.end());
 }
 
-void AtomChoice::show(std::span<const Atom> parts) {
+void AtomChoice::show(std::span<const Atom> parts, std::span<const Atom> expiries) {
     const auto total = parts.size() > 1 ? add_up(type_, parts, texts_) : std::nullopt;
     if (total) {
         const auto latest = std::ranges::max_element(parts, [](const Atom& a, const Atom& b) {
@@ -86,12 +93,16 @@ void AtomChoice::show(std::span<const Atom> parts) {
         shown.push_back({*total, latest->dot, 0, Atom::Role::total});
     } else {
         shown.push_back(parts.front());  // increments don't apply to a value that is no number
-        parts = parts.subspan(1);
     }
-    beside.insert(beside.end(), parts.begin(), parts.end());
+    Element& element = shown.back().element;
+    if (type_ == ValueType::zset) element.value = {};  // only a part beside the record keeps an exact score
+    if (type_ == ValueType::hash)
+        element.number = shown_field_expiry(total ? parts : parts.first(1), expiries);
+    beside.insert(beside.end(), parts.begin() + (total ? 0 : 1), parts.end());
 }
 
 std::string AtomChoice::collection(bool outgrown) && {
+    if (shown.empty()) return {};
     std::vector<Element> elements;
     elements.reserve(shown.size());
     for (const Atom& atom : shown) elements.push_back(atom.element);

@@ -39,7 +39,7 @@ class AtomChoice {
     /// replaces the increments that preceded its first write to the key.
     AtomChoice(ValueType type, size_t max_siblings, const Cell& merged, std::vector<Atom> all);
 
-    /// Encodes the collection, which must have an atom. For `outgrown` see record_of_elements().
+    /// Encodes the collection, or returns "" if it shows nothing. For `outgrown` see record_of_elements().
     std::string collection(bool outgrown) &&;
 
     std::vector<Atom> shown, beside;
@@ -48,7 +48,7 @@ class AtomChoice {
   private:
     void choose(std::span<const Atom> all);
     void choose_one(std::span<const Atom> atoms);
-    void show(std::span<const Atom> parts);
+    void show(std::span<const Atom> parts, std::span<const Atom> expiries);
 
     ValueType type_;
     size_t max_siblings_;

@@ -11,7 +11,7 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kAtomHasOrigin = 4;
+constexpr uint8_t kAtomHasOrigin = 8;
 
 bool is_sound_in_stream(const Element& element) {
     StreamValue stream;
@@ -50,7 +50,9 @@ std::optional<std::vector<Atom>> read_atoms(std::string_view bytes) {
 }
 
 bool is_sound_atom(ValueType type, const Atom& atom) {
-    if (atom.role >= Atom::Role::total || atom.dot.stamp < atom.dot.birth) return false;
+    const bool has_sound_role =
+        is_expiry(atom) ? type == ValueType::hash && atom.origin == 0 : atom.role < Atom::Role::total;
+    if (!has_sound_role || atom.dot.stamp < atom.dot.birth) return false;
     if (atom.origin != 0 && !(can_be_incremented(type) && has_sound_origin(atom))) return false;
     if (type == ValueType::list) return atom.element.name.empty() && atom.role == Atom::Role::stored;
     if (atom.place != 0) return false;

@@ -1,6 +1,6 @@
 // Single atoms (collection.h) as bytes, and the checks of those that a peer has sent.
 //
-//   [dot 24][role 1, plus 4 with an origin][that origin 8]
+//   [dot 24][role 1, plus 8 with an origin][that origin 8]
 //   [varint: zigzag of the place][text: name][text: value][number 8]
 //
 // Pure functions; thread-safe.

@@ -205,10 +205,10 @@ bool has_unseen(const Cell& cell, const Sibling* value) {
     return std::ranges::any_of(cell.totals, [&](const Total& total) { return is_unseen(cell, total, value); });
 }
 
-bool hides_totals(const Cell& cell) {
+Stamp totals_hidden_before(const Cell& cell) {
     const ExpirySibling* const mark = cell.totals.empty() ? nullptr : blind_overwrite(cell);
     const auto is_older = [&](const Total& total) { return total.dot.stamp < mark->dot.stamp; };
-    return mark != nullptr && std::ranges::any_of(cell.totals, is_older);
+    return mark != nullptr && std::ranges::any_of(cell.totals, is_older) ? mark->dot.stamp : 0;
 }
 
 const CollectionHead* shown_collection(const Cell& cell, std::span<const CollectionHead> heads) {

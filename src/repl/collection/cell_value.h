@@ -43,8 +43,12 @@ std::vector<const Sibling*> ranked_values(const Cell& cell);
 
 /// Whether a total goes beyond what `value` (null: no value) and the deletes beside it have seen.
 bool has_unseen(const Cell& cell, const Sibling* value);
-/// True if a blind SET has replaced totals that it hadn't seen. It does so only while they don't change.
-bool hides_totals(const Cell& cell);
+/// The stamp of a blind SET that has replaced totals without seeing them, or 0. It does so only while they
+/// don't change.
+Stamp totals_hidden_before(const Cell& cell);
+inline bool hides_totals(const Cell& cell) {
+    return totals_hidden_before(cell) != 0;
+}
 /// `value` (null: nothing, counted as 0) plus the increments unseen; its own bytes where nothing is unseen
 /// or they are no number.
 void append_shown(std::string& to, const Cell& cell, const Sibling* value);

@@ -13,6 +13,7 @@
 #include "repl/collection/collection_edit.h"
 #include "repl/collection/collection_parts.h"
 #include "repl/collection/element_total.h"
+#include "repl/collection/field_expiry.h"
 #include "repl/collection/list_places.h"
 #include "repl/collection/racing_groups.h"
 #include "repl/versions/varint.h"
@@ -73,13 +74,18 @@ struct Atoms {
 
 // ---- a write
 
-/// Unchanged elements keep their dots. `before` and `now` usually differ in one place.
-std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Element> now, const Dot& dot) {
+/// Unchanged elements keep their dots. `before` and `now` usually differ in one place. `renewed`, if given,
+/// receives the fields of which only the expiry has changed; they keep their dots too.
+std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
+                              std::vector<const Atom*>* renewed) {
     std::vector<Atom> atoms;
     atoms.reserve(now.size());
     for (const Element& element : now) atoms.push_back({element, dot, 0});
     const auto match = [&](const Atom& old, Atom& atom) {
-        if (old.element != atom.element) return;
+        if (old.element != atom.element) {
+            if (renewed == nullptr || old.element.value != atom.element.value) return;
+            renewed->push_back(&atom);
+        }
         atom.dot = old.dot;
         atom.role = old.role;
         atom.origin = old.origin;
@@ -124,16 +130,32 @@ std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now, c
 }
 
 /// Gives the element that this write has incremented its parts.
-void divide_incremented(const Atoms& before, ValueType type, const Incremented& incremented, const Dot& dot,
+void divide_incremented(const Atoms& before, ValueType type, const WriteIntent& intent, const Dot& dot,
                         std::vector<Atom>& shown, std::vector<Atom>& beside, Texts& texts) {
-    const std::string_view name = incremented.name;
-    const auto now = std::ranges::find(shown, name, [](const Atom& atom) { return atom.element.name; });
+    const auto has_name = [&intent](const Atom& atom) { return atom.element.name == intent.element; };
+    const auto now = std::ranges::find_if(shown, has_name);
     if (now == shown.end() || now->dot != dot) return;  // the element is unchanged
     std::vector<Atom> of_name;
     for (const auto* atoms : {&before.shown, &before.beside})
-        std::ranges::copy_if(*atoms, std::back_inserter(of_name),
-                             [&](const Atom& atom) { return atom.element.name == name; });
-    count_increment(type, incremented.how, std::move(of_name), *now, beside, texts);
+        std::ranges::copy_if(*atoms, std::back_inserter(of_name), has_name);
+    count_increment(type, intent.kind, std::move(of_name), *now, beside, texts);
+}
+
+/// Calls change(shown, the atoms beside it) for each of `some`, and keeps what it leaves of those atoms.
+template <class Shown, class Change>
+void change_beside(std::vector<Atom>& beside, const std::vector<Shown*>& some, const Change& change) {
+    std::unordered_map<std::string_view, std::vector<Atom>> by_name;
+    for (const Atom* shown : some) by_name[shown->element.name];
+    std::erase_if(beside, [&by_name](const Atom& atom) {
+        const auto found = by_name.find(atom.element.name);
+        if (found != by_name.end()) found->second.push_back(atom);
+        return found != by_name.end();
+    });
+    for (Shown* const shown : some) {
+        std::vector<Atom>& of_name = by_name[shown->element.name];
+        change(*shown, of_name);
+        beside.insert(beside.end(), of_name.begin(), of_name.end());
+    }
 }
 
 // ---- a merge
@@ -308,7 +330,12 @@ bool is_sound_collection(std::string_view bytes) {
 }
 
 void append_beside(std::string& to, size_t writer, const Atom& atom) {
-    append_write(to, writer, atom, kOriginMarkBeside);
+    if (atom.role == Atom::Role::expiry) {
+        append_write(to, writer, {{}, atom.dot, 0, kOriginMarkBeside});
+        append_varint(to, kExpiryCode);
+    } else {
+        append_write(to, writer, atom, kOriginMarkBeside);
+    }
     append_text(to, atom.element.name);
     append_text(to, atom.element.value);
     append_le(to, atom.element.number);
@@ -327,54 +354,56 @@ Atom read_one_beside(ByteReader& from, std::span<const Dot> writers) {
 bool read_beside(const CollectionHead& head, std::vector<Atom>& into) {
     ByteReader from(head.beside_bytes);
     for (size_t i = 0; i < head.beside && from.ok(); ++i) into.push_back(read_one_beside(from, head.writers));
-    return from.ok() && from.left() == 0;
+    return from.ok() && from.left() == 0 &&
+           (head.type == ValueType::hash || std::ranges::none_of(into, is_expiry));
 }
 
 void write_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
-                      const Dot& dot, const Incremented& incremented) {
-    if (!old.empty() && edit_collection(out, *read_collection(old), record, dot, incremented)) return;
-    write_whole_collection(out, old, type, record, dot, incremented);
+                      const Dot& dot, const WriteStamp& stamp) {
+    const bool may_edit = !old.empty() && !needs_whole_collection(type, stamp);
+    if (may_edit && edit_collection(out, *read_collection(old), record, dot, stamp.intent)) return;
+    write_whole_collection(out, old, type, record, dot, stamp);
 }
 
 void write_whole_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
-                            const Dot& dot, const Incremented& incremented, const WriteStamp& stamp) {
+                            const Dot& dot, const WriteStamp& stamp) {
     const Atoms before(old);
     const Elements now(type, record);
     if (type == ValueType::list) {
-        const Pushes pushes{needs_whole_collection(type, stamp), stamp.pushes_to_front};
+        const bool by_time = needs_whole_collection(type, stamp);
+        const Pushes pushes{by_time, by_time && stamp.pushes_to_front};
         return append_collection(out, type, place_elements(before.shown, now.all(), dot, pushes), {}, record);
     }
-    std::vector<Atom> shown = match_names(before.shown, now.all(), dot);
+    std::vector<const Atom*> renewed;
+    std::vector<Atom> shown = match_names(before.shown, now.all(), dot,
+                                          stamp.intent.kind == Intent::set_expiry ? &renewed : nullptr);
     if (stamp.adds_blindly() && !mutant("repeated-addition-lost"))
         write_again(shown, stamp.blind->elements, dot);
     std::vector<Atom> beside = still_beside(before, shown, dot);
     Texts texts;
-    if (incremented.how != Increment::none)
-        divide_incremented(before, type, incremented, dot, shown, beside, texts);
+    if (is_increment(stamp.intent.kind))
+        divide_incremented(before, type, stamp.intent, dot, shown, beside, texts);
+    if (!renewed.empty())
+        change_beside(beside, renewed, [&](const Atom& field, std::vector<Atom>& of_field) {
+            record_expiry(field, of_field, dot, texts);
+        });
     if (type == ValueType::stream && shown.back().dot == dot)
         if (const auto sight = sight_of(shown.back(), before.head.writers, texts)) beside.push_back(*sight);
     append_collection(out, type, shown, beside, record);
 }
 
-bool store_totals(std::string& out, std::string_view collection, const Dot& dot,
-                  const std::function<bool(const Dot&)>& has_ended) {
+bool fold_totals(std::string& out, std::string_view collection, const Dot& dot, const FoldTests& tests) {
     Atoms atoms(collection);
-    if (atoms.head.type == ValueType::stream) return false;  // the next command of a group stores them
-    bool stores = false;
-    for (Atom& shown : atoms.shown) {
-        if (shown.role != Atom::Role::total) continue;
-        const auto is_beside = [&](const Atom& atom) { return atom.element.name == shown.element.name; };
-        const bool may_go = std::ranges::none_of(atoms.beside, [&](const Atom& atom) {
-            return is_beside(atom) && (atom.role == Atom::Role::beaten || !has_ended(atom.dot));
-        });
-        if (!may_go) continue;
-        std::erase_if(atoms.beside, is_beside);
-        shown.role = Atom::Role::stored;
-        shown.dot = dot;
-        stores = true;
-    }
-    if (stores) append_collection(out, atoms.head.type, atoms.shown, atoms.beside, atoms.head.record);
-    return stores;
+    if (!can_be_incremented(atoms.head.type)) return false;
+    std::vector<Atom*> totals;
+    for (Atom& shown : atoms.shown)
+        if (shown.role == Atom::Role::total) totals.push_back(&shown);
+    bool has_folded = false;
+    change_beside(atoms.beside, totals, [&](Atom& total, std::vector<Atom>& parts) {
+        has_folded |= fold_parts(total, parts, dot, tests);
+    });
+    if (has_folded) append_collection(out, atoms.head.type, atoms.shown, atoms.beside, atoms.head.record);
+    return has_folded;
 }
 
 void visit_atoms(std::string_view collection, const std::function<void(const Atom&)>& visit) {

@@ -5,8 +5,8 @@
 //
 // If concurrent writes give an element different values, the record has the one with the later stamp. The
 // others stay beside the record until a write that has seen them replaces the element. So do the parts of a
-// number that several writers have incremented (element_total.h). List elements have places instead of names,
-// so concurrent pushes all survive, in the same order everywhere.
+// number that several writers have incremented (element_total.h), and a field's new expiry (field_expiry.h).
+// List elements have places instead of names, so concurrent pushes all survive, in the same order everywhere.
 //
 // Bytes (docs/internals/cell-formats.md):
 //
@@ -40,6 +40,7 @@ struct Atom {
         added,   // the sum of one writer's increments
         beaten,  // stored, and lost a race; only beside the record
         total,   // the sum of the parts beside the record, with their latest dot; only in the record
+        expiry,  // no value, but a later expiry of a hash's field; only beside the record
     };
     Element element;
     Dot dot;
@@ -65,6 +66,9 @@ inline bool can_be_incremented(ValueType type) {
 inline bool is_part(const Atom& atom) {
     return atom.role == Atom::Role::stored || atom.role == Atom::Role::added;
 }
+inline bool is_expiry(const Atom& atom) {
+    return atom.role == Atom::Role::expiry;
+}
 
 /// The fields of a collection that can be read without decoding its elements.
 struct CollectionHead {
@@ -84,40 +88,25 @@ std::optional<CollectionHead> read_collection(std::string_view bytes);
 /// Validates a peer's bytes, element by element. True only if this code could have written them.
 bool is_sound_collection(std::string_view bytes);
 
-/// How a write changes a number. The values are those of an edit's bytes (cell_edit.h).
-enum class Increment : uint8_t { none, without_origin, with_origin };
-inline Increment increment_of(const WriteStamp& stamp) {
-    if (!stamp.increments) return Increment::none;
-    return stamp.may_use_origins ? Increment::with_origin : Increment::without_origin;
-}
 /// The origin of the atom that replaces `raised` by an increment of the same writer.
-inline Stamp origin_after(const Atom& raised, Increment increment) {
-    return increment == Increment::with_origin ? origin_of(raised).stamp : 0;
+inline Stamp origin_after(const Atom& raised, Intent intent) {
+    return intent == Intent::increment ? origin_of(raised).stamp : 0;
 }
-
-/// The element that a write has incremented, if any. The write's other changes count as stored values.
-struct Incremented {
-    Increment how = Increment::none;
-    std::string_view name = {};
-
-    Increment of(std::string_view element) const { return element == name ? how : Increment::none; }
-};
 
 /// The collection after a write with this dot, which has seen all of `old` (empty: there was none of this
 /// type) and made `record` of it. Appends to `out`.
 void write_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
-                      const Dot& dot, const Incremented& incremented = {});
-/// True if write_collection() isn't enough for this write, which is a blind addition or changes a list during
-/// a split.
+                      const Dot& dot, const WriteStamp& stamp = {});
+/// True if the fast paths (single_edit.h, collection_edit.h) can't make this write. It is a blind addition,
+/// sets the expiries of fields, or changes a list during a split.
 inline bool needs_whole_collection(ValueType type, const WriteStamp& stamp) {
-    return stamp.adds_blindly() || (type == ValueType::list && stamp.split_began != 0);
+    return stamp.adds_blindly() || stamp.intent.kind == Intent::set_expiry ||
+           (type == ValueType::list && stamp.split_began != 0);
 }
 
-/// Rewrites under `dot` each total whose parts all come from ended writers, and appends the collection to
-/// `out`. Returns false and appends nothing if there is no such total. `has_ended` is true for a writer that
-/// adds no more, and whose increments have all arrived.
-bool store_totals(std::string& out, std::string_view collection, const Dot& dot,
-                  const std::function<bool(const Dot&)>& has_ended);
+/// Applies fold_parts() (element_total.h) to each total, and appends the collection to `out`. Returns false
+/// and appends nothing if none was folded.
+bool fold_totals(std::string& out, std::string_view collection, const Dot& dot, const FoldTests& tests);
 
 /// Visits all atoms except totals, in any order.
 void visit_atoms(std::string_view collection, const std::function<void(const Atom&)>& visit);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "repl/collection/collection_parts.h"
+#include "repl/collection/element_total.h"
 #include "repl/collection/list_places.h"
 #include "repl/collection/racing_groups.h"
 
@@ -32,10 +33,10 @@ struct Change {
 
 class Edit {
   public:
-    Edit(const CollectionHead& old, std::string_view record, const Dot& dot, const Incremented& incremented)
+    Edit(const CollectionHead& old, std::string_view record, const Dot& dot, const WriteIntent& intent)
         : old_(old),
           dot_(dot),
-          incremented_(incremented),
+          intent_(intent),
           record_(record),
           before_(old.type, old.record),
           now_(old.type, record),
@@ -61,7 +62,7 @@ class Edit {
 
     const CollectionHead& old_;
     const Dot& dot_;
-    const Incremented& incremented_;
+    const WriteIntent& intent_;
     const std::string_view record_;
     const Elements before_, now_;
     const Change change_;
@@ -140,10 +141,12 @@ bool Edit::choose_atoms() {
             std::ranges::find(gone_, now_[i].name, [](const Atom& old) { return old.element.name; });
         if (known != gone_.end() && known->element == now_[i]) {
             atom = *known;
-        } else if (const Increment increment = incremented_.of(now_[i].name); increment != Increment::none) {
-            if (known != gone_.end() && !same_entry(known->dot, dot_)) return false;
+        } else if (const Intent intent = intent_.of(now_[i].name); is_increment(intent)) {
+            if (known != gone_.end() && (!same_entry(known->dot, dot_) ||
+                                         has_expired_before_increment(old_.type, known->element, now_[i])))
+                return false;
             atom.role = known != gone_.end() ? known->role : Atom::Role::added;
-            atom.origin = known != gone_.end() ? origin_after(*known, increment) : 0;
+            atom.origin = known != gone_.end() ? origin_after(*known, intent) : 0;
         }
         come_.push_back(atom);
     }
@@ -223,8 +226,8 @@ void Edit::write(std::string& out) const {
 }  // namespace
 
 bool edit_collection(std::string& out, const CollectionHead& old, std::string_view record, const Dot& dot,
-                     const Incremented& incremented) {
-    return Edit(old, record, dot, incremented).run(out);
+                     const WriteIntent& intent) {
+    return Edit(old, record, dot, intent).run(out);
 }
 
 }  // namespace torc

@@ -31,6 +31,9 @@ inline constexpr size_t kMaxEncodedWriteBytes = 3 * kLongestVarint;
 /// An atom with an origin is written with the one role that can't occur where it stands. A third varint then
 /// has its origin and its real role.
 inline constexpr Atom::Role kOriginMarkInRecord = Atom::Role::beaten, kOriginMarkBeside = Atom::Role::total;
+/// Role::expiry doesn't fit into two bits. It is written as kOriginMarkBeside with this third varint, which
+/// no atom with an origin can have.
+inline constexpr uint64_t kExpiryCode = 3;
 
 /// Writes the atom's dot, role and origin, and returns the position after them. `writer` is its index in the
 /// table. The stamps aren't relative to the writer's latest, which changes with each write.
@@ -71,7 +74,12 @@ inline void read_write(ByteReader& from, std::span<const Dot> writers, uint64_t&
     into.dot.stamp = into.dot.birth + since_birth;
     into.origin = 0;
     if (into.role != origin_mark) return;
-    set_origin(into, from.varint());
+    const uint64_t third = from.varint();
+    if (origin_mark == kOriginMarkBeside && third == kExpiryCode) {
+        into.role = Atom::Role::expiry;
+        return;
+    }
+    set_origin(into, third);
     if (into.origin == 0 || into.role == origin_mark || !has_sound_origin(into)) from.fail();
 }
 
@@ -103,11 +111,9 @@ struct CollectionFrame {
     size_t elements = 0, beside = 0;
     std::string_view beside_bytes = {}, record = {};
 };
-/// The slow path of write_collection(), which decodes all elements. Given the `stamp`, it also places pushes
-/// by their time, and gives the dot to all elements of a blind addition.
+/// The slow path of write_collection(), which decodes all elements.
 void write_whole_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
-                            const Dot& dot, const Incremented& incremented = {},
-                            const WriteStamp& stamp = {});
+                            const Dot& dot, const WriteStamp& stamp = {});
 /// `shown`: in the order of the record.
 void append_collection(std::string& out, ValueType type, std::span<const Atom> shown,
                        std::span<const Atom> beside, std::string_view record);

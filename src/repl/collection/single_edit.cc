@@ -99,8 +99,8 @@ struct ListDots {
 
 class SingleEdit {
   public:
-    SingleEdit(const CollectedCell& old, const SingleChange& change, const Dot& dot, Increment increment)
-        : old_(old), change_(change), dot_(dot), increment_(increment), sum_(old.sum) {}
+    SingleEdit(const CollectedCell& old, const SingleChange& change, const Dot& dot, Intent intent)
+        : old_(old), change_(change), dot_(dot), intent_(intent), sum_(old.sum) {}
     SingleEdit(const SingleEdit&) = delete;
     SingleEdit& operator=(const SingleEdit&) = delete;
 
@@ -127,9 +127,9 @@ class SingleEdit {
     const CollectedCell& old_;
     const SingleChange& change_;
     const Dot dot_;
-    const Increment increment_;
+    const Intent intent_;
     // The new element gets these two.
-    Atom::Role role_ = increment_ == Increment::none ? Atom::Role::stored : Atom::Role::added;
+    Atom::Role role_ = intent_ == Intent::store ? Atom::Role::stored : Atom::Role::added;
     Stamp origin_ = 0;
     uint64_t sum_;
     size_t writer_ = SIZE_MAX;  // the table index of the new element's writer
@@ -166,10 +166,10 @@ bool SingleEdit::remove(std::string_view write, int64_t place) {
     const bool is_followed = change_.come && same_entry(dot, dot_);
     // Its writer's next latest dot would have to be searched for.
     if (!is_part(atom) || (!is_followed && dot.stamp == latest.stamp)) return false;
-    if (increment_ != Increment::none && change_.come->name == atom.element.name) {
+    if (intent_ != Intent::store && change_.come->name == atom.element.name) {
         if (!is_followed) return false;  // it gets parts
         role_ = atom.role;
-        origin_ = origin_after(atom, increment_);
+        origin_ = origin_after(atom, intent_);
     }
     sum_ ^= sum_of(atom);
     return true;
@@ -240,10 +240,10 @@ bool SingleEdit::edit_list() {
 }  // namespace
 
 [[gnu::flatten]] bool edit_single(std::string& out, const CollectedCell& old, const NextWrite& write,
-                                  const SingleChange& change, std::string_view record, Increment increment) {
+                                  const SingleChange& change, std::string_view record, Intent intent) {
     if (old.beside != 0 || !change.is_found()) return false;
-    if (increment != Increment::none && !(change.come && can_be_incremented(old.type))) return false;
-    SingleEdit edit(old, change, write.dot(old), increment);
+    if (intent != Intent::store && !(change.come && can_be_incremented(old.type))) return false;
+    SingleEdit edit(old, change, write.dot(old), intent);
     if (!edit.run()) return false;
     const size_t size = edit.size(record);
     out.clear();
@@ -262,8 +262,8 @@ bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& nex
     size_t writer = 0;  // the writer whose latest dot changes; any for a removal
     while (writer + 1 < next.writers.count && next.writers[writer] == sound.writers[writer]) ++writer;
     static thread_local std::string made;
-    const auto comes_to_next = [&](Increment increment) {
-        SingleEdit edit(sound, change, next.writers[writer], increment);
+    const auto comes_to_next = [&](Intent intent) {
+        SingleEdit edit(sound, change, next.writers[writer], intent);
         if (!edit.run()) return false;
         made.clear();
         {
@@ -273,9 +273,9 @@ bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& nex
         return made == next.collection;
     };
     const bool follows =
-        comes_to_next(Increment::none) ||
+        comes_to_next(Intent::store) ||
         (change.come && can_be_incremented(next.type) &&
-         (comes_to_next(Increment::with_origin) || comes_to_next(Increment::without_origin)));
+         (comes_to_next(Intent::increment) || comes_to_next(Intent::increment_without_origin)));
     release_if_large(made);
     return follows;
 }

@@ -14,11 +14,11 @@
 namespace torc {
 
 /// Replaces `out` by the cell that follows `old`, with its local flag and the collection that
-/// write_collection() would make. `change` has made `record`; `increment` applies to the element that
+/// write_collection() would make. `change` has made `record`; `intent` applies to the element that
 /// comes. False when something stands beside the record, the writer is new, or a writer's latest dot
 /// goes.
 bool edit_single(std::string& out, const CollectedCell& old, const NextWrite& write,
-                 const SingleChange& change, std::string_view record, Increment increment);
+                 const SingleChange& change, std::string_view record, Intent intent);
 
 /// True only if `next`, a peer's, is sound. False says nothing about it.
 bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& next);

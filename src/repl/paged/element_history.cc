@@ -4,6 +4,7 @@
 #include <array>
 
 #include "repl/collection/collection_parts.h"
+#include "repl/collection/field_expiry.h"
 #include "repl/collection/list_places.h"
 #include "repl/collection/racing_groups.h"
 #include "repl/versions/provisional_expiry.h"
@@ -19,6 +20,28 @@ bool has_names(ValueType type) {
 
 HistoryEntry stored_by(const Element& element, const Dot& dot) {
     return {{element, dot}, element.name.size() + element.value.size()};
+}
+
+/// The entry of an element after a put, an increment or a new expiry.
+HistoryEntry entry_after(ValueType type, std::optional<HistoryEntry> old, const ElementChange& change,
+                         const CellDelta& delta, Texts& texts) {
+    if (change.kind == ChangeKind::expiry && delta.keeps_origins && old && old->shown.dot != delta.dot) {
+        old->shown.element = change.element;
+        record_expiry(old->shown, old->beside, delta.dot, texts);
+        return *std::move(old);
+    }
+    HistoryEntry entry = stored_by(change.element, delta.dot);
+    if (change.kind == ChangeKind::expiry) entry.bytes += change.count;
+    if (change.kind != ChangeKind::increment) return entry;
+    std::vector<Atom> before;
+    if (old && change.before) {
+        old->shown.element = *change.before;
+        before = std::move(old->beside);
+        before.insert(before.begin(), old->shown);
+    }
+    const Intent intent = delta.keeps_origins ? Intent::increment : Intent::increment_without_origin;
+    count_increment(type, intent, std::move(before), entry.shown, entry.beside, texts);
+    return entry;
 }
 
 }  // namespace
@@ -161,23 +184,11 @@ bool ElementHistory::apply(const CellDelta& delta) {
 bool ElementHistory::put(const ElementChange& change, const CellDelta& delta) {
     if (!by_name_) return false;
     const std::string_view name = change.element.name;
-    const Increment increment = delta.keeps_origins ? Increment::with_origin : Increment::without_origin;
     by_name_->update(name, [&](std::optional<std::string_view> present) {
-        std::vector<Atom> before;
-        if (present) {
-            HistoryEntry old = ledger_.remove(*present, name);
-            if (change.before) {
-                old.shown.element = *change.before;
-                before = std::move(old.beside);
-                before.push_back(old.shown);
-            }
-        }
-        HistoryEntry entry = stored_by(change.element, delta.dot);
-        if (change.kind == ChangeKind::expiry) entry.bytes += change.count;
         Texts texts;
-        if (change.kind == ChangeKind::increment)
-            count_increment(type_, increment, std::move(before), entry.shown, entry.beside, texts);
-        ledger_.enter(entry_, entry);
+        std::optional<HistoryEntry> old;
+        if (present) old = ledger_.remove(*present, name);
+        ledger_.enter(entry_, entry_after(type_, std::move(old), change, delta, texts));
         return std::string_view(entry_);
     });
     return true;

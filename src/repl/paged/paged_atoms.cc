@@ -143,6 +143,7 @@ void PagedAtoms::read_value(HistoryEntry& entry) {
 
 void PagedAtoms::read_ranks(size_t first, size_t end) const {
     if (zset_) zset_->walk(first, std::min(end, zset_->size()), false, [](std::string_view, double) {});
+    if (hash_) hash_->read_expiry_ranks(first, end);
     if (stream_ && first == 0)
         for (const StreamGroup& group : stream_->groups().all()) group.read_indexes();
 }

@@ -54,8 +54,8 @@ class PagedAtoms {
     /// bytes that it has read itself. Returns the last position that is done with.
     AtomPosition walk_some(AtomPosition from, uint64_t max_bytes,
                            const std::function<uint64_t(AtomPosition, HistoryEntry&)>& visit);
-    /// Reads the pages of a sorted set's order for these ranks, and with rank 0 those of a stream's indexes.
-    /// Walks and values don't need them.
+    /// Reads the pages for these ranks in the order of a sorted set or of a hash's expiries, and with rank 0
+    /// those of a stream's indexes. Walks and values don't need them.
     void read_ranks(size_t first, size_t end) const;
 
     /// The element that this atom belongs to, with its value; valid until the next find(). The entries of a

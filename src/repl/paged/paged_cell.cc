@@ -259,13 +259,14 @@ std::optional<std::string> whole_cell(std::string_view head, const PageViews& pa
 
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
                                      const PagedWrite& write, CellView* made) {
+    const Intent intent = write.stamp.intent.kind;
     CellDelta delta{{},
                     head.digest(),
                     0,
                     stored_expiry(write.expire_at_ms, write.stamp),
                     write.changes,
                     write.stamp.split_began != 0,
-                    increment_of(write.stamp) == Increment::with_origin};
+                    intent == Intent::increment || intent == Intent::set_expiry};
     const auto old = write.stamp.adds_blindly() ? std::nullopt : read_valid_collected(head.bytes());
     if (const auto entry = old ? continued_entry(*old, write.stamp) : std::nullopt) {
         delta.dot = NextWrite{*entry, write.stamp.stamp}.dot(*old);

@@ -101,6 +101,7 @@ class Joiner {
         if (all.empty()) return {rest_, dropped_};
         std::ranges::sort(all, stands_before);
         AtomChoice choice(type(), limits_.max_siblings, merged_, std::move(all));
+        if (choice.shown.empty()) return {rest_, dropped_};  // only expiries were left
         PagedJoin joined{{}, dropped_ + choice.dropped};
         const std::string collection = std::move(choice).collection(type() != ValueType::list);
         Cell cell = merged_;

@@ -21,22 +21,25 @@ void store_dot(char* to, const Dot& dot) {
 constexpr ValueType kSiblingTypes[] = {ValueType::string, ValueType::json, ValueType::bloom};
 
 /// In the byte of a sibling's type.
-constexpr uint8_t kSiblingHasLog = 0x80;
+constexpr uint8_t kSiblingHasLog = 0x80, kSiblingIsFold = 0x40;
 
 bool has_typed_sibling(const Cell& cell) {
     return std::ranges::any_of(cell.siblings, [](const Sibling& sibling) {
-        return sibling.type != ValueType::string || !sibling.log.empty();
+        return sibling.type != ValueType::string || !sibling.log.empty() || sibling.is_fold;
     });
 }
 
 void append_type_and_log(std::string& to, const Sibling& sibling) {
-    to += static_cast<char>(static_cast<uint8_t>(sibling.type) | (sibling.log.empty() ? 0 : kSiblingHasLog));
+    to += static_cast<char>(static_cast<uint8_t>(sibling.type) | (sibling.log.empty() ? 0 : kSiblingHasLog) |
+                            (sibling.is_fold ? kSiblingIsFold : 0));
     if (!sibling.log.empty()) append_text(to, sibling.log);
 }
 
 void read_type_and_log(ByteReader& from, Sibling& sibling) {
     const auto type = from.fixed<uint8_t>();
-    sibling.type = static_cast<ValueType>(type & ~kSiblingHasLog);
+    sibling.type = static_cast<ValueType>(type & ~(kSiblingHasLog | kSiblingIsFold));
+    sibling.is_fold = (type & kSiblingIsFold) != 0;
+    if (sibling.is_fold && (sibling.nil || sibling.type != ValueType::string)) from.fail();
     if ((type & kSiblingHasLog) == 0) return;
     sibling.log = from.text();
     if (sibling.log.empty() || sibling.nil || sibling.type == ValueType::json) from.fail();

@@ -28,7 +28,7 @@
 namespace torc {
 
 // Byte 0: the form in the upper half, flags below. Flags 2 and 4 belong to the plain form, 8 to the
-// others. In those, 4 says that siblings have types or logs, and in the collected one 2 says that it's in
+// others. In those, 4 says that siblings have types or flags, and in the collected one 2 says that it's in
 // pages.
 inline constexpr uint8_t kPlainForm = 0x10;
 inline constexpr uint8_t kGeneralForm = 0x20;
@@ -80,6 +80,8 @@ struct Sibling {
     ValueType type = ValueType::string;
     /// Only a blind value has one (repl/cell/blind_values.h).
     std::string_view log = {};
+    /// The string is a counter's sum, which no client has written (repl/cell/cell_trim.h).
+    bool is_fold = false;
 };
 
 struct ExpirySibling {

@@ -62,6 +62,11 @@ std::optional<Decimal> decimal_of(long double number) {
     return parse_decimal({text, static_cast<size_t>(length)});
 }
 
+std::optional<Decimal> parse_rounded(std::string_view text) {
+    if (const auto exact = parse_decimal(text)) return exact;
+    return parse_extended(text).and_then(decimal_of);
+}
+
 long double approximate(const Decimal& decimal) {
     const long double fraction = static_cast<long double>(decimal.fraction) / Decimal::kOne;
     return to_extended(to_extended(static_cast<long double>(decimal.whole)) + to_extended(fraction));

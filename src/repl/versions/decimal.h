@@ -27,6 +27,8 @@ bool subtract_decimal(Decimal& from, const Decimal& amount);
 std::optional<Decimal> parse_decimal(std::string_view text);
 /// Rounded to 17 decimals. Nothing for what has more than 37 digits before the point, or is no number.
 std::optional<Decimal> decimal_of(long double number);
+/// Also reads the other forms that INCRBYFLOAT takes, such as 1e-05, and rounds them as decimal_of() does.
+std::optional<Decimal> parse_rounded(std::string_view text);
 long double approximate(const Decimal& decimal);
 /// Without trailing zeros, never an exponent.
 void append_decimal(std::string& to, const Decimal& decimal);

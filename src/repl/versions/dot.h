@@ -13,6 +13,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <vector>
 
@@ -49,6 +50,14 @@ const Dot* find_entry(std::span<const Dot> entries, const Dot& dot);
 bool covers(std::span<const Dot> entries, Stamp floor, const Dot& dot);
 /// Does it list the dot's (actor, birth) no more, since that has ended?
 bool has_retired(std::span<const Dot> entries, Stamp floor, const Dot& dot);
+
+using EntryTest = std::function<bool(const Dot& entry)>;
+
+/// What the node that prunes a context (cell_trim.h) has learned from the other members.
+struct FoldTests {
+    EntryTest may_retire;     // the dot's writer writes no more, and all replicas have its writes
+    EntryTest is_everywhere;  // all replicas have seen the dot
+};
 
 /// What an actor has added to a counter since `dot.birth`, up to the increment `dot`.
 struct Total {

@@ -1,19 +1,42 @@
 // What a write to a cell needs to know beyond its new value.
 //
-// A plain value; `blind` must outlive it.
+// A plain value; `blind` and the name in `intent` must outlive it.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <string_view>
 
 #include "repl/versions/dot.h"
 #include "types/common/blind_write.h"
 
 namespace torc {
 
-/// The bus version from which a node reads origins (element_total.h) and the logs of blind values
-/// (blind_values.h).
+/// The bus version from which a node reads origins (element_total.h), the expiries beside fields
+/// (field_expiry.h), folded counters (cell_trim.h) and the logs of blind values (blind_values.h).
 inline constexpr uint16_t kBusVersionOrigins = 11;
+
+/// What a write does to an element that it changes. The values are those of an edit's bytes (cell_edit.h).
+enum class Intent : uint8_t {
+    store,
+    increment_without_origin,  // while a member may be older than kBusVersionOrigins
+    increment,
+    set_expiry,
+};
+constexpr bool is_increment(Intent intent) {
+    return intent == Intent::increment || intent == Intent::increment_without_origin;
+}
+
+/// An increment applies to the named element, and the write's other changes count as stored values. Any other
+/// intent applies to all elements that the write changes.
+struct WriteIntent {
+    Intent kind = Intent::store;
+    std::string_view element = {};
+
+    Intent of(std::string_view name) const {
+        return is_increment(kind) && name != element ? Intent::store : kind;
+    }
+};
 
 /// A write's actor, stamp and options for merging. The stamp is above every stamp this actor used before.
 struct WriteStamp {
@@ -24,20 +47,17 @@ struct WriteStamp {
     const BlindWrite* blind = nullptr;
     /// Not 0 while other nodes may have blind writes that this one lacks (control/peers/split_watch.h).
     Stamp split_began = 0;
-    /// When this node last lost touch with a replica of the key. It is set only for an element's increment.
-    Stamp replica_lost = 0;
-    /// The write adds to a number. It doesn't continue an entry from before `split_began` or `replica_lost`,
-    /// so the other side can replace the earlier increments and leave the later ones.
-    bool increments = false;
+    /// An increment continues no entry from before this stamp or `split_began`. So a write that has missed
+    /// the later increments can replace the earlier ones alone.
+    Stamp least_birth = 0;
+    WriteIntent intent = {};
     bool pushes_to_front = false;
-    /// False while a member may be older than kBusVersionOrigins.
-    bool may_use_origins = true;
 
     bool adds_blindly() const { return blind != nullptr && blind->adds; }
     /// True if the write may use this entry of the context, in a copy that may be continued.
     bool continues(const Dot& entry) const {
         return entry.actor == actor && entry.stamp < stamp &&
-               (!increments || entry.birth >= std::max(split_began, replica_lost));
+               (!is_increment(intent.kind) || entry.birth >= std::max(split_began, least_birth));
     }
 };
 

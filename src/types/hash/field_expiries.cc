@@ -61,6 +61,13 @@ std::vector<std::string> FieldExpiries::names(size_t max_bytes) const {
     return found;
 }
 
+void FieldExpiries::read_ranks(size_t first, size_t end) const {
+    while (first < std::min<size_t>(end, times_.size())) {
+        const PagedZset::Run run = times_.run_at(first);
+        first = std::max<size_t>(first + 1, run.first + ZsetValue(run.elements).size());
+    }
+}
+
 int64_t FieldExpiries::of(std::string_view name) const {
     return time_of(times_.score(name));
 }

@@ -57,6 +57,8 @@ class FieldExpiries {
     std::string first_name() const { return std::string(at_rank(0).member); }
     /// Returns the names in the order of expiry, until they take about `max_bytes` of memory.
     std::vector<std::string> names(size_t max_bytes) const;
+    /// Reads the pages that hold these ranks in the order of expiry, as far as there are such ranks.
+    void read_ranks(size_t first, size_t end) const;
 
     /// Sets a time or kNoExpiry, and returns the previous one.
     int64_t set(std::string_view name, int64_t at_ms);

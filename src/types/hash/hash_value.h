@@ -61,13 +61,19 @@ class HashValue {
     /// Hints that the field with this name will be read soon. `record_bytes` name `pages`.
     static void prefetch(std::string_view record_bytes, PageSet& pages, std::string_view name);
 
+    /// True once a field has had an expiry.
+    bool expiring() const { return (layout() & kExpiring) != 0; }
+    /// From now on a change leaves the other fields that have expired in the record, where they stay hidden.
+    void keep_expired() { keeps_expired_ = true; }
+
     /// Returns the bytes to store under the key.
     std::string_view bytes();
 
     size_t size() const {
         if (__builtin_expect(stale_ || expiries_ != nullptr, 0)) return live_fields();
-        return paged_ != nullptr ? paged_->size() : stored_fields();
+        return size_with_expired();
     }
+    size_t size_with_expired() const { return paged_ != nullptr ? paged_->size() : stored_fields(); }
     bool empty() const { return size() == 0; }
     std::optional<HashField> find(std::string_view name);
 
@@ -90,6 +96,10 @@ class HashValue {
     /// Removes expired fields, the oldest first; all of them if the hash isn't in pages. Returns true if more
     /// are left.
     bool remove_expired(DropLimit limit);
+    /// See FieldExpiries::read_ranks(). No other read needs all of these pages.
+    void read_expiry_ranks(size_t first, size_t end) const {
+        if (expiries_ != nullptr) expiries_->read_ranks(first, end);
+    }
     /// The expired fields that these changes have cleared away.
     std::span<const std::string> dropped() const { return dropped_; }
 
@@ -154,7 +164,6 @@ class HashValue {
     }
 
     unsigned char layout() const { return static_cast<unsigned char>(bytes_.data()[0]); }
-    bool expiring() const { return (layout() & kExpiring) != 0; }
     size_t begin() const { return expiring() ? kExpiringHeader : kPlainHeader; }
     size_t stored_fields() const { return load_le<uint32_t>(bytes_.data() + kCountAt); }
     bool has_come(int64_t at_ms) const { return at_ms != kNoExpiry && at_ms <= now_ms_; }
@@ -169,6 +178,7 @@ class HashValue {
     void append(const HashField& field);
     void begin_change();
     void drop_expired();
+    void erase_at(size_t offset);
     void make_expiring();
     void add_to_count(int by);
     void note_expiries();
@@ -207,6 +217,7 @@ class HashValue {
     int64_t now_ms_;
     bool stale_ = false;  // some fields may have expired
     bool changed_ = false;
+    bool keeps_expired_ = false;
 };
 
 }  // namespace torc

@@ -99,6 +99,19 @@ class LoneNode(DefaultCase):
             self.assertIn(overwritten, (b"100", b"101"))
             self.assertIn(removed, (None, b"1"))
 
+    def test_field_expiries_in_doubt_bring_no_field_back(self):
+        keys = [f"sessions:{number}" for number in range(60)]
+        run_all(self.lone, [("HSET", key, "removed", "v", "kept", "v") for key in keys])
+        with self.lone.client(PATIENCE) as client:
+            self.cut(self.lone)
+            client.send([("HEXPIRE", key, 9000, "FIELDS", 1, "removed") for key in keys])
+            ask_until_served(self.other, [("HDEL", key, "removed") for key in keys])
+        self.network.heal()
+        self.wait_until_merged()
+        returned = sum(ask_until_served(self.lone, [("HEXISTS", key, "removed") for key in keys]))
+        report(f"{returned} of {len(keys)} removed fields are back")
+        self.assertEqual(returned, 0)
+
     def check_walks(self, seconds):
         run_all(self.lone, [("SET", f"old:{number}", 1) for number in range(40)])
         self.cut_and_wait(self.lone)

@@ -397,7 +397,7 @@ class Edited : public Patched {
         list_.push_back("element");
         std::string edit, changes;
         write_record(written_, std::string(written_), {99, stamp}, ValueType::list, list_.bytes(), kNoExpiry,
-                     {}, &edit);
+                     &edit);
         append_patched_change(changes, key_, edit);
         return changes;
     }

@@ -23,9 +23,11 @@ class CellTrim : public ThreeReplicas {
         if (trimmed) replica.cell = out;
         return trimmed;
     }
-    static void fold(TestReplica& replica) {
-        const std::string shown = replica.get();
-        replica.set(shown, replica.view().expire_at_ms());
+    static bool fold(TestReplica& replica, const EntryTest& may) {
+        std::string out;
+        const bool folded = write_fold(out, replica.cell, replica.next(), {may, all_but({})});
+        if (folded) replica.cell = out;
+        return folded;
     }
     /// Each time as another run of the node.
     void restarts(TestReplica& replica, int times, const auto& write) {
@@ -58,10 +60,9 @@ TEST_F(CellTrim, ACounterIsFoldedIntoAValueFirst) {
     restarts(a, 20, [](TestReplica& r) { r.incr(2); });
     b.receive(a);
     EXPECT_FALSE(trim(a, all_but({120}))) << "each total counts";
-    EXPECT_TRUE(needs_fold(a.cell, all_but({120})));
-    fold(a);
+    ASSERT_TRUE(fold(a, all_but({120})));
     EXPECT_EQ(a.get(), "41");
-    EXPECT_FALSE(needs_fold(a.cell, all_but({120})));
+    EXPECT_FALSE(fold(a, all_but({120})));
     ASSERT_TRUE(trim(a, all_but({120})));
     EXPECT_EQ(a.get(), "41");
     EXPECT_EQ(listed_entries(a.cell), 1u);
@@ -73,6 +74,30 @@ TEST_F(CellTrim, ACounterIsFoldedIntoAValueFirst) {
     b.incr(1);
     exchange(a, b);
     EXPECT_EQ(b.get(), "48");
+}
+
+TEST_F(CellTrim, AFoldUndoesNoConcurrentWrite) {
+    a.actor = 100;
+    a.incr(1);
+    restarts(a, 5, [](TestReplica& r) { r.incr(2); });
+    restarts(a, 1, [](TestReplica& r) { r.expire(9000); });
+    b.receive(a);
+    TestReplica deleted = b, set = b, expiring = b;
+    deleted.del();
+    set.set("7");
+    expiring.expire(5000);
+    ASSERT_TRUE(fold(a, all_but({106})));
+    const std::string folded = a.cell;
+    ASSERT_TRUE(trim(a, all_but({106})));
+    for (const std::string& mine : {folded, a.cell}) {
+        for (const TestReplica* const other : {&deleted, &set, &expiring})
+            EXPECT_EQ(view_of(merged(mine, other->cell)).digest(),
+                      view_of(merged(other->cell, mine)).digest());
+        EXPECT_EQ(shown(merged(mine, deleted.cell)), "(nil)");
+        EXPECT_EQ(view_of(merged(mine, set.cell)).values(), std::vector<std::string>{"7"});
+        EXPECT_EQ(shown(merged(mine, expiring.cell)), "11");
+        EXPECT_EQ(view_of(merged(mine, expiring.cell)).expire_at_ms(), 5000);
+    }
 }
 
 TEST_F(CellTrim, AnOldCopyThatComesBackBringsNothingBack) {
@@ -145,7 +170,7 @@ TEST_F(CellTrim, SeveralValuesAreNotFolded) {
     b.incr(1);
     exchange(a, b);
     restarts(a, 5, [](TestReplica& r) { r.incr(1); });
-    EXPECT_FALSE(needs_fold(a.cell, all_but({})));
+    EXPECT_FALSE(fold(a, all_but({})));
 }
 
 TEST_F(CellTrim, ATokenFromBeforeTheTrimStillCoversWhatWasRead) {
@@ -226,7 +251,7 @@ TEST_F(CellTrim, WhatADeleteHasSeenIsNotFoldedBackToLife) {
     b.del();
     exchange(a, b);
     ASSERT_FALSE(a.view().exists());
-    EXPECT_FALSE(needs_fold(a.cell, all_but({})));
+    EXPECT_FALSE(fold(a, all_but({})));
 }
 
 TEST_F(CellTrim, WhatAFloorAloneWouldHideIsKnown) {

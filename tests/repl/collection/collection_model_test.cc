@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <bitset>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -131,7 +130,7 @@ class CollectionModel {
         Shown now = shown(replica.copy);
         const size_t id = operations_.size();
         Operation operation;
-        std::optional<std::string_view> incremented;
+        WriteIntent intent;
         const auto covers_element = [&](const std::string& name) {
             for (size_t i = 0; i < id; ++i)
                 if (replica.copy.known[i] && (operations_[i].element == name)) operation.covers.set(i);
@@ -143,7 +142,7 @@ class CollectionModel {
             auto field = std::ranges::find(now, operation.element, &Shown::value_type::first);
             if (field == now.end()) field = now.insert(field, {operation.element, "0"});
             field->second = std::to_string(std::stoi(field->second) + operation.amount);
-            if (loosened_ != Loosened::increments_store) incremented = operation.element;
+            if (loosened_ != Loosened::increments_store) intent = {Intent::increment, operation.element};
         } else if (what == 0 && !counts_) {
             operation.covers = replica.copy.known;
             now.clear();
@@ -163,12 +162,12 @@ class CollectionModel {
             const size_t place = rng_.one_in(2) ? now.size() : rng_.below(now.size() + 1);
             now.insert(now.begin() + static_cast<ptrdiff_t>(place), {operation.element, operation.value});
         }
-        store(replica, now, incremented);
+        store(replica, now, intent);
         replica.copy.known.set(id);
         operations_.push_back(operation);
     }
 
-    void store(Replica& replica, const Shown& now, std::optional<std::string_view> incremented) {
+    void store(Replica& replica, const Shown& now, const WriteIntent& intent) {
         std::vector<Element> elements;
         for (const auto& [name, value] : now)
             elements.push_back(type_ == ValueType::list
@@ -179,8 +178,8 @@ class CollectionModel {
         if (elements.empty())
             write_delete(out, replica.copy.cell, {replica.actor, clock_});
         else
-            write_record(out, replica.copy.cell, {replica.actor, clock_}, type_,
-                         record_of_elements(type_, elements, false), kNoExpiry, incremented);
+            write_record(out, replica.copy.cell, {.actor = replica.actor, .stamp = clock_, .intent = intent},
+                         type_, record_of_elements(type_, elements, false), kNoExpiry);
         keep(replica, out);
     }
 

@@ -89,6 +89,12 @@ void pop(TestReplica& replica) {
     set_list(replica, values);
 }
 
+WriteStamp next(TestReplica& replica, const WriteIntent& intent) {
+    WriteStamp stamp = replica.next();
+    stamp.intent = intent;
+    return stamp;
+}
+
 /// HINCRBY and HINCRBYFLOAT, with the sum that the command makes of what it finds.
 void hincrby(TestReplica& replica, std::string_view name, long double amount) {
     const Elements elements = elements_of(replica, ValueType::hash);
@@ -100,8 +106,8 @@ void hincrby(TestReplica& replica, std::string_view name, long double amount) {
     std::string text, out;
     append_decimal(text, sum);
     field->value = text;
-    write_record(out, replica.cell, replica.next(), ValueType::hash,
-                 record_of_elements(ValueType::hash, all, false), expiry_of(replica), name);
+    write_record(out, replica.cell, next(replica, {Intent::increment, name}), ValueType::hash,
+                 record_of_elements(ValueType::hash, all, false), expiry_of(replica));
     replica.cell = out;
     EXPECT_TRUE(view_of(out).is_sound());
     EXPECT_EQ(fields(replica)[std::string(name)], text);
@@ -113,10 +119,36 @@ void zincrby(TestReplica& replica, std::string_view member, double amount) {
     if (found == all.end()) found = all.insert(found, {member, {}, 0});
     found->number = std::bit_cast<uint64_t>(std::bit_cast<double>(found->number) + amount);
     std::string out;
-    write_record(out, replica.cell, replica.next(), ValueType::zset,
-                 record_of_elements(ValueType::zset, all, false), kNoExpiry, member);
+    write_record(out, replica.cell, next(replica, {Intent::increment, member}), ValueType::zset,
+                 record_of_elements(ValueType::zset, all, false), kNoExpiry);
     replica.cell = out;
     EXPECT_TRUE(view_of(out).is_sound());
+}
+/// Does nothing if the field is missing.
+void hexpire(TestReplica& replica, std::string_view name, int64_t at_ms) {
+    const Elements elements = elements_of(replica, ValueType::hash);
+    std::vector<Element> all(elements.all().begin(), elements.all().end());
+    const auto field = std::ranges::find(all, name, &Element::name);
+    if (field == all.end()) return;
+    field->number = static_cast<uint64_t>(at_ms);
+    std::string out;
+    write_record(out, replica.cell, next(replica, {Intent::set_expiry}), ValueType::hash,
+                 record_of_elements(ValueType::hash, all, false), expiry_of(replica));
+    replica.cell = out;
+    EXPECT_TRUE(view_of(out).is_sound());
+}
+/// 0 if the field is missing.
+int64_t field_expiry(const TestReplica& replica, std::string_view name) {
+    const Elements elements = elements_of(replica, ValueType::hash);
+    const auto field = std::ranges::find(elements.all(), name, &Element::name);
+    return field == elements.all().end() ? 0 : static_cast<int64_t>(field->number);
+}
+bool fold(TestReplica& replica, const FoldTests& tests) {
+    std::string out;
+    const bool folded = write_fold(out, replica.cell, replica.next(), tests);
+    if (folded) replica.cell = out;
+    EXPECT_TRUE(replica.view().is_sound());
+    return folded;
 }
 double score(const TestReplica& replica, std::string_view member) {
     const Elements elements = elements_of(replica, ValueType::zset);
@@ -197,7 +229,7 @@ TEST_F(RacingCollections, NoIncrementOutlivesAWriteThatHasSeenItAndNoneThatFollo
         uint64_t increments = 0, writes = 0;
     };
     Rng rng(5);
-    for (int round = 0; round < 400; ++round) {
+    for (int round = 0; round < 2000; ++round) {
         const size_t max_siblings = round % 2 == 0 ? 1 : 100;
         const std::array<TestReplica*, 3> replicas = {&a, &b, &c};
         std::array<Seen, 3> seen;
@@ -212,7 +244,7 @@ TEST_F(RacingCollections, NoIncrementOutlivesAWriteThatHasSeenItAndNoneThatFollo
         uint64_t replaced = 0;
         std::map<uint64_t, uint64_t> writes_before;  // by increment
         for (int step = 0; step < kSteps; ++step) {
-            const size_t at = rng.below(3), dice = rng.below(10);
+            const size_t at = rng.below(3), dice = rng.below(12);
             const uint64_t bit = uint64_t{1} << step;
             if (dice < 4) {
                 receive(at, rng.below(3));
@@ -220,6 +252,8 @@ TEST_F(RacingCollections, NoIncrementOutlivesAWriteThatHasSeenItAndNoneThatFollo
                 hincrby(*replicas[at], "n", static_cast<int64_t>(bit));
                 seen[at].increments |= bit;
                 writes_before[bit] = seen[at].writes;
+            } else if (dice >= 10) {
+                hexpire(*replicas[at], "n", dice == 10 ? kNoExpiry : 1 + static_cast<int64_t>(rng.below(9)));
             } else {
                 dice == 8 ? hdel(*replicas[at], "n")
                           : hset(*replicas[at], "n", std::to_string(bit << kSteps));
@@ -227,10 +261,12 @@ TEST_F(RacingCollections, NoIncrementOutlivesAWriteThatHasSeenItAndNoneThatFollo
                 seen[at].writes |= bit;
             }
         }
-        const std::string other_order = merged(merged(c.cell, b.cell, max_siblings), a.cell, max_siblings);
+        const TestReplica other_order{.cell =
+                                          merged(merged(c.cell, b.cell, max_siblings), a.cell, max_siblings)};
         for (const size_t from : {1, 2}) receive(0, from);
         // Under a cap, the order decides whether a beaten value is dropped before its rival is removed.
-        ASSERT_TRUE(max_siblings == 1 || a.view().digest() == view_of(other_order).digest()) << round;
+        ASSERT_TRUE(max_siblings == 1 || a.view().digest() == other_order.view().digest()) << round;
+        ASSERT_TRUE(max_siblings == 1 || field_expiry(a, "n") == field_expiry(other_order, "n")) << round;
         ASSERT_TRUE(a.view().is_sound());
         const uint64_t value = std::stoull("0" + fields(a)["n"]);
         ASSERT_EQ(value & replaced, 0U) << round;
@@ -254,12 +290,12 @@ TEST_F(RacingCollections, AnIncrementStoresNoOriginWhileAMemberMayBeOlder) {
     for (const bool may_use_origins : {false, true}) {
         a.cell.clear();
         hincrby(a, "n", 1);
-        WriteStamp stamp = a.next();
-        stamp.may_use_origins = may_use_origins;
+        const WriteStamp stamp =
+            next(a, {may_use_origins ? Intent::increment : Intent::increment_without_origin, "n"});
         const Element raised{"n", "2", static_cast<uint64_t>(kNoExpiry)};
         std::string out;
         write_record(out, a.cell, stamp, ValueType::hash,
-                     record_of_elements(ValueType::hash, {&raised, 1}, false), kNoExpiry, "n");
+                     record_of_elements(ValueType::hash, {&raised, 1}, false), kNoExpiry);
         visit_atoms(decode_valid_cell(out).collections[0],
                     [&](const Atom& atom) { EXPECT_EQ(atom.origin != 0, may_use_origins); });
     }
@@ -293,6 +329,56 @@ TEST_F(RacingCollections, IncrementsOfAScoreAddUp) {
     EXPECT_EQ(score(c, "m"), score(a, "m"));
 }
 
+TEST_F(RacingCollections, AScoreThatNoAmountReachesStaysExactUntilAnIncrementRaces) {
+    Rng rng(9);
+    double expected = 0;
+    for (int i = 0; i < 2000; ++i) {
+        TestReplica &writer = i % 2 == 0 ? a : b, &other = i % 2 == 0 ? b : a;
+        const double amount = (static_cast<double>(rng.below(2001)) - 1000) / 7;
+        zincrby(writer, "m", amount);
+        zincrby(other, "beside", 1);  // so that the merge adds the parts up again
+        expect_same(a, b);
+        ASSERT_EQ(score(other, "m"), expected += amount) << i;
+        if (i % 3 != 0) continue;
+        zincrby(a, "m", 0.1);
+        zincrby(b, "m", amount);
+        expect_same(a, b);
+        ASSERT_NEAR(score(a, "m"), expected + 0.1 + amount, 1e-9) << i;
+        ASSERT_EQ(score(b, "m"), expected = score(a, "m"));
+    }
+}
+
+TEST_F(RacingCollections, OfTwoFieldExpiriesTheLaterTimeWinsUnlessOneHasSeenTheOther) {
+    hset(a, "f", "v");
+    b.receive(a);
+    hexpire(a, "f", 900);
+    hexpire(b, "f", 500);
+    expect_same(a, b);
+    EXPECT_EQ(field_expiry(b, "f"), 900);
+    hexpire(b, "f", 300);
+    a.receive(b);
+    EXPECT_EQ(field_expiry(a, "f"), 300);
+    hexpire(a, "f", kNoExpiry);
+    hexpire(b, "f", 700);
+    expect_same(a, b);
+    EXPECT_EQ(field_expiry(b, "f"), kNoExpiry);
+    EXPECT_EQ(fields(b), (Fields{{"f", "v"}}));
+}
+
+TEST_F(RacingCollections, AFieldExpiryGoesWithTheValueThatItHasSeen) {
+    hset(a, "f", "old");
+    b.receive(a);
+    c.receive(a);
+    hset(b, "f", "new");
+    c.del();
+    hexpire(a, "f", 500);
+    EXPECT_FALSE(view_of(merged(a.cell, c.cell)).exists());
+    expect_same(a, b);
+    EXPECT_EQ(fields(a)["f"], "new");
+    EXPECT_EQ(field_expiry(a, "f"), kNoExpiry);
+    EXPECT_EQ(read_collection(decode_valid_cell(a.cell).collections[0])->beside, 0U);
+}
+
 TEST_F(RacingCollections, WhatIsNoNumberIsntAddedTo) {
     hset(a, "f", "1");
     b.receive(a);
@@ -305,24 +391,30 @@ TEST_F(RacingCollections, WhatIsNoNumberIsntAddedTo) {
     EXPECT_EQ(fields(b)["f"], "5");
 }
 
-TEST_F(RacingCollections, TotalsOfEndedWritersBecomePlain) {
+TEST_F(RacingCollections, PartsOfEndedWritersAreFoldedIntoTheOwnPart) {
     hset(a, "f", "10");
+    hexpire(a, "f", 500);
     b.receive(a);
     hincrby(b, "f", 1);
-    std::string out;
-    const auto has_ended = [&](const Dot& dot) { return dot.actor == a.actor; };
-    const auto nobody = [](const Dot&) { return false; };
-    EXPECT_FALSE(write_totals(out, b.cell, b.next(), nobody))
-        << "the stored value's writer may store another";
-    ASSERT_TRUE(write_totals(out, b.cell, b.next(), has_ended));
-    EXPECT_LT(out.size(), b.cell.size());
-    b.cell = out;
-    EXPECT_TRUE(b.view().is_sound());
-    EXPECT_EQ(fields(b)["f"], "11");
-    EXPECT_FALSE(write_totals(out, b.cell, b.next(), has_ended));
+    const EntryTest has_ended = [&](const Dot& dot) { return dot.actor == a.actor; };
+    const EntryTest none = [](const Dot&) { return false; }, all = [](const Dot&) { return true; };
+    EXPECT_FALSE(fold(b, {none, all})) << "the stored value's writer may store another";
+    EXPECT_FALSE(fold(b, {has_ended, none})) << "a removal may not have seen the own part";
+    c.receive(b);
+    EXPECT_FALSE(fold(c, {all, all})) << "it has no part of its own";
+    const size_t before = b.cell.size();
+    ASSERT_TRUE(fold(b, {has_ended, all}));
+    EXPECT_LT(b.cell.size(), before);
+    EXPECT_FALSE(fold(b, {has_ended, all}));
+    TestReplica removed = c, overwritten = c;
+    hdel(removed, "f");
+    hset(overwritten, "f", "3");
     hincrby(c, "f", 5);
-    expect_same(b, c);
+    for (TestReplica* const other : {&removed, &overwritten, &c}) other->receive(b);
+    EXPECT_EQ(fields(removed), Fields{});
+    EXPECT_EQ(fields(overwritten)["f"], "3");
     EXPECT_EQ(fields(c)["f"], "16");
+    EXPECT_EQ(field_expiry(c, "f"), 500);
 }
 
 TEST_F(RacingCollections, History02PushesToOneEndStayBothInOneOrder) {

@@ -31,9 +31,9 @@ class SingleEdits : public testing::TestWithParam<Shape> {
         const ValueType type = GetParam().type;
         const size_t size = Elements(type, record_).size();
         const bool erases = size > 1 && rng_.one_in(3);
-        incremented_.reset();
+        stamp_.intent = {};
         if (!erases && (type == ValueType::hash || type == ValueType::zset) && rng_.one_in(4))
-            incremented_ = name_;
+            stamp_.intent = {Intent::increment, name_};
         if (type == ValueType::hash) {
             HashValue hash(record_);
             erases ? hash.erase(name_) : hash.put(name_, std::to_string(rng_.below(200)));
@@ -65,7 +65,7 @@ class SingleEdits : public testing::TestWithParam<Shape> {
             expire_at_ms_ = rng_.one_in(2) ? kNoExpiry : static_cast<int64_t>(rng_.below(999));
         before_ = cell_;
         edit_.clear();
-        write_record(cell_, before_, stamp_, GetParam().type, record_, expire_at_ms_, incremented_, &edit_);
+        write_record(cell_, before_, stamp_, GetParam().type, record_, expire_at_ms_, &edit_);
     }
     void begin_anew() {
         cell_ = record_ = "";
@@ -76,7 +76,6 @@ class SingleEdits : public testing::TestWithParam<Shape> {
     WriteStamp stamp_{1, 1000};
     std::string before_, cell_, record_, name_, edit_;
     int64_t expire_at_ms_ = kNoExpiry;
-    std::optional<std::string_view> incremented_;
 };
 
 TEST_P(SingleEdits, LeaveWhatTakingAllApartLeavesAndAreRecognizedByAReplica) {
@@ -89,14 +88,12 @@ TEST_P(SingleEdits, LeaveWhatTakingAllApartLeavesAndAreRecognizedByAReplica) {
         const Dot dot = issue_dot(decoded, stamp_);
         const auto entry = continued_entry(old, stamp_);
         const SingleChange single(old.type, old.record, record_, SingleChange::Source::own);
-        const Incremented incremented{incremented_ ? Increment::with_origin : Increment::none,
-                                      incremented_.value_or("")};
         std::string edited, whole, expected;
         if (!entry || !edit_single(edited, old, {*entry, stamp_.stamp, expire_at_ms_}, single, record_,
-                                   single.come ? incremented.of(single.come->name) : Increment::none))
+                                   single.come ? stamp_.intent.of(single.come->name) : Intent::store))
             continue;
         ++edits;
-        write_whole_collection(whole, old.collection, old.type, record_, dot, incremented);
+        write_whole_collection(whole, old.collection, old.type, record_, dot, stamp_);
         decoded.collections = {whole};
         cover_all_but_collection(decoded, dot, expire_at_ms_);
         encode_cell(expected, decoded);
@@ -120,7 +117,7 @@ TEST(SingleListEdits, FindTheirPlaceBehindLongRunsOfPushes) {
         const CollectedCell old = *read_collected(cell);
         const NextWrite write{0, stamp.stamp};
         const SingleChange change(old.type, old.record, record, SingleChange::Source::own);
-        ASSERT_TRUE(edit_single(next, old, write, change, record, Increment::none)) << i;
+        ASSERT_TRUE(edit_single(next, old, write, change, record, Intent::store)) << i;
         whole.clear();
         write_whole_collection(whole, old.collection, old.type, record, write.dot(old));
         ASSERT_TRUE(read_collected(next)->collection == whole) << i;

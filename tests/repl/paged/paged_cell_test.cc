@@ -16,9 +16,9 @@ TEST_P(PagedCells, WritesAndTheirDeltasComeToWhatAWholeCellDoes) {
         PagedCopy writer(whole), replica(whole);
         for (int i = 0; i < 15; ++i) {
             const Step next = step();
-            const WriteStamp stamp{1 + static_cast<ActorId>(round % 3), clock_};
-            whole = written_whole(whole, stamp, next);
-            const std::string delta = writer.write(stamp, next, next.increments());
+            const ActorId actor = 1 + static_cast<ActorId>(round % 3);
+            whole = written_whole(whole, actor, next);
+            const std::string delta = writer.write(next.stamp(actor), next);
             ASSERT_EQ(view_of(writer.head).digest(), view_of(whole).digest()) << round << " " << i;
             replica.pages.cool_some(rng_);
             ASSERT_TRUE(replica.take(delta));
@@ -41,7 +41,7 @@ TEST_P(PagedCells, DeltasAppliedTogetherComeToTheSameCell) {
         std::vector<CellDelta> deltas;
         for (std::string& bytes : sent) {
             const Step next = step();
-            bytes = writer.write({1 + rng_.below(3), clock_}, next, next.increments());
+            bytes = writer.write(next.stamp(1 + rng_.below(3)), next);
             deltas.push_back(*read_delta(bytes));
         }
         std::string head;
@@ -55,7 +55,7 @@ TEST_P(PagedCells, ASpoiledDeltaIsRefusedOrLeavesASoundCell) {
     for (int i = 0; i < 8; ++i) {
         const PagedCopy before = writer;
         const Step next = step();
-        const std::string delta = writer.write({2, clock_}, next, next.increments());
+        const std::string delta = writer.write(next.stamp(2), next);
         for (size_t at = 0; at < delta.size(); ++at) {
             std::string flipped = delta;
             flipped[at] = static_cast<char>(flipped[at] ^ (1 << rng_.below(8)));

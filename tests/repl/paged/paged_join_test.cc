@@ -35,7 +35,7 @@ TEST_P(PagedJoins, ARacingDeletionStringOrOtherType) {
         expect_as_whole(mine, theirs);
         expect_as_whole(mine, grown("", 3, 5));
         const ValueType other = GetParam() == ValueType::set ? ValueType::list : ValueType::set;
-        expect_as_whole(mine, written_whole("", {2, ++clock_}, {other, rng_, 1}));
+        expect_as_whole(mine, written_whole("", 2, {other, rng_, ++clock_}));
         write_value(theirs, common, {2, ++clock_}, "a string", kNoExpiry);
         expect_as_whole(mine, theirs);
     }

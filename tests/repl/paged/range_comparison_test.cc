@@ -32,7 +32,7 @@ TEST_P(RangeComparisons, ComeToTheWholeMergeWhileTheAskerIsWritten) {
         RangeComparison comparison(mine.head, theirs.head, any_step());
         const auto write = [&](std::string&) {
             const Step next = step();
-            if (round % 2 == 0 && rng_.one_in(8)) mine.write({1, clock_}, next, next.increments());
+            if (round % 2 == 0 && rng_.one_in(8)) mine.write(next.stamp(1), next);
         };
         while (!comparison.is_done()) ASSERT_TRUE(exchange(comparison, mine, theirs, any_step(), write));
         const std::string expected = merged(mine.whole(), theirs.whole());

@@ -137,7 +137,7 @@ struct BlindOverwrite : ProvisionalExpiry {
     }
 };
 
-TEST_F(BlindOverwrite, HidesOlderIncrementsUntilTheNextValue) {
+TEST_F(BlindOverwrite, HidesOlderIncrementsFromLaterOnes) {
     a.incr(50);
     set_blindly("7", 9000);
     exchange(a, b);
@@ -147,8 +147,14 @@ TEST_F(BlindOverwrite, HidesOlderIncrementsUntilTheNextValue) {
         EXPECT_EQ(a.view().expire_at_ms(), at_ms);
         EXPECT_EQ(a.get(), "7");
     }
-    std::string out;
-    EXPECT_FALSE(write_add(out, a.cell, a.next(), 1));
+    b.receive(a);
+    for (int i = 0; i < 2; ++i) {
+        a.incr(1);
+        b.incr(10);
+    }
+    exchange(a, b);
+    EXPECT_EQ(a.get(), "29");
+    EXPECT_EQ(a.view().expire_at_ms(), 200);
 }
 
 TEST_F(BlindOverwrite, CountsLaterIncrements) {

@@ -22,6 +22,7 @@ class Trims : public ClusterFixture {
         start_cluster({kB, kC}, {"--tombstone-horizon", "60"});
         peer(kB).actor = kActorB;
         peer(kC).actor = kActorC;
+        core().members_read_origins = true;
         publish();
         see();
         key_ = key_with_owners({self});
@@ -178,6 +179,17 @@ TEST_F(Trims, NorWhileSomebodyWouldNotUnderstandTheResult) {
     const std::string before = mine();
     EXPECT_FALSE(asked(before, before));
     EXPECT_EQ(listed_entries(mine()), 11u);
+}
+
+TEST_F(Trims, NoCounterIsFoldedWhileAMemberMayBeOlder) {
+    begin();
+    core().members_read_origins = false;
+    receive(old_cell(10, true));
+    clock.advance_ms(61'000);
+    write("INCR " + key_);
+    const std::string before = mine();
+    ASSERT_TRUE(asked(before, before));
+    EXPECT_EQ(mine(), before);
 }
 
 TEST_F(Trims, ACounterBecomesAValueFirstAndKeepsItsSum) {
