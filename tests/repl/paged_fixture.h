@@ -95,7 +95,10 @@ struct Step {
 
     WriteStamp stamp(ActorId actor) const {
         const Intent other = sets_expiry() ? Intent::set_expiry : Intent::store;
-        return {.actor = actor, .stamp = fresh, .intent = {increments() ? Intent::increment : other, name}};
+        return {.actor = actor,
+                .stamp = fresh,
+                .intent = {increments() ? Intent::increment : other, name},
+                .may_name_places = true};
     }
     bool sets_expiry() const { return dice == 2 && type == ValueType::hash; }
     bool increments() const { return dice == 1 && (type == ValueType::hash || type == ValueType::zset); }
@@ -115,7 +118,9 @@ struct Step {
     }
     void change(ListValue& list) const {
         if (erases(list.size())) return list.erase(pick % list.size());
-        list.insert(dice == 1 ? pick % (list.size() + 1) : (dice % 2) * list.size(), std::to_string(fresh));
+        const size_t near_front = std::min<size_t>(1 + pick % 3, list.size());  // where places soon run out
+        const size_t inside = pick % 4 == 0 ? pick % (list.size() + 1) : near_front;
+        list.insert(dice == 1 ? inside : (dice % 2) * list.size(), std::to_string(fresh));
     }
     void change(StreamValue& stream) const {
         if (erases(stream.size())) return stream.erase_oldest(1);

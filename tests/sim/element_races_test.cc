@@ -145,6 +145,24 @@ TEST_P(RacingDatacenters, AWriteToAnotherFieldRemovesNoRenewedOne) {
     expect_everywhere("HLEN {t}hash", fmt::format(":{}\r\n", GetParam() + 3));
 }
 
+TEST_P(RacingDatacenters, InsertionsAtOnePointWriteNoOtherElement) {
+    constexpr int kInsertions = 60;
+    std::string push = "RPUSH {t}list popped pivot";
+    for (int i = 0; i < GetParam(); ++i) push += fmt::format(" other-{}", i);
+    run(a_, {push});
+    std::vector<std::string> at_a, at_b = {"LPOP {t}list"};
+    for (int i = 0; i < kInsertions; ++i) {
+        at_a.push_back(fmt::format("LINSERT {{t}}list BEFORE pivot a{}", i));
+        at_b.push_back(fmt::format("LINSERT {{t}}list AFTER pivot b{}", i));
+    }
+    race(at_a, at_b);
+    expect_everywhere("LLEN {t}list", fmt::format(":{}\r\n", GetParam() + 1 + 2 * kInsertions));
+    expect_everywhere("LINDEX {t}list 0", bulk("a0"));
+    expect_everywhere("LRANGE {t}list 59 61", "*3\r\n" + bulk("a59") + bulk("pivot") + bulk("b59"));
+    race({"LREM {t}list 1 a59"}, {"LINSERT {t}list AFTER a58 between"});
+    expect_everywhere("LRANGE {t}list 58 60", "*3\r\n" + bulk("a58") + bulk("between") + bulk("pivot"));
+}
+
 TEST_P(RacingDatacenters, IncrementsThatRoundAllCount) {
     run(a_, {"ZINCRBY {t}zset 1e17 m", "HSET {t}hash f 1e-01"});
     run(b_, {"ZINCRBY {t}zset -1e17 m"});

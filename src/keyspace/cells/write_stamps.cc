@@ -25,7 +25,9 @@ WriteStamp next_write_stamp(const RunningCommand& run, std::string_view old) {
             .stamp = cluster.stamps.next(run.now_ms),
             .blind = run.blind ? blindness_over(run, old) : nullptr,
             .split_began = split_began(run),
-            .pushes_to_front = run.pushes_to_front};
+            .pushes_to_front = run.pushes_to_front,
+            .may_name_places =
+                !run.is_linearizable && cluster.members_read_origins.load(std::memory_order_relaxed)};
 }
 
 void set_intent(WriteStamp& stamp, const WriteIntent& intent, const RunningCommand& run, ShardId shard) {

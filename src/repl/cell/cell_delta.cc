@@ -34,7 +34,7 @@ void read_contents(ByteReader& from, Element& element) {
     if (!is_delta(bytes) || bytes.size() <= kDeltaHead) return std::nullopt;
     CellDelta delta;
     delta.is_in_split = (bytes.front() & kDeltaInSplit) != 0;
-    delta.keeps_origins = (bytes.front() & kDeltaKeepsOrigins) != 0;
+    delta.uses_new_forms = (bytes.front() & kDeltaNewForms) != 0;
     delta.dot = load_dot(bytes.data() + 1);
     ByteReader from(bytes.substr(1 + kDotSize));
     delta.digest_before = from.fixed<uint64_t>();
@@ -51,7 +51,7 @@ void write_delta(std::string& out, const CellDelta& delta) {
     out.clear();
     ByteWriter to(out, kDeltaHead + kLongestVarint + delta.changes.size());
     to.fixed<uint8_t>(kDeltaForm | (delta.is_in_split ? kDeltaInSplit : 0) |
-                      (delta.keeps_origins ? kDeltaKeepsOrigins : 0));
+                      (delta.uses_new_forms ? kDeltaNewForms : 0));
     for (const uint64_t number :
          {delta.dot.actor, delta.dot.birth, delta.dot.stamp, delta.digest_before, delta.digest_after})
         to.fixed(number);

@@ -35,10 +35,10 @@
 namespace torc {
 
 /// The first byte of a delta, and its flags. No cell begins with them.
-inline constexpr uint8_t kDeltaForm = 0x50, kDeltaInSplit = 0x01, kDeltaKeepsOrigins = 0x02;
+inline constexpr uint8_t kDeltaForm = 0x50, kDeltaInSplit = 0x01, kDeltaNewForms = 0x02;
 inline bool is_delta(std::string_view cell) {
     return !cell.empty() &&
-           (static_cast<uint8_t>(cell.front()) & ~(kDeltaInSplit | kDeltaKeepsOrigins)) == kDeltaForm;
+           (static_cast<uint8_t>(cell.front()) & ~(kDeltaInSplit | kDeltaNewForms)) == kDeltaForm;
 }
 
 struct CellDelta {
@@ -48,7 +48,7 @@ struct CellDelta {
     std::string_view changes;
     // Both need bus version 11.
     bool is_in_split = false;    // see WriteStamp::split_began
-    bool keeps_origins = false;  // its intent is Intent::increment or Intent::set_expiry
+    bool uses_new_forms = false;  // it may write origins, expiry atoms and names in a list
 };
 /// Returns nothing if the header is malformed. The changes aren't checked.
 std::optional<CellDelta> read_delta(std::string_view bytes);

@@ -173,7 +173,7 @@ bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueT
     }
     static thread_local std::string collection;
     collection.clear();
-    if (!edit_collection(collection, cell->head(), record, write.dot(*cell), stamp.intent)) return false;
+    if (!edit_collection(collection, cell->head(), record, write.dot(*cell), stamp)) return false;
     write_collected(out, *cell, write, collection);
     release_if_large(collection);
     return true;

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "repl/collection/collection_parts.h"
+#include "repl/collection/list_places.h"
 #include "repl/collection/racing_groups.h"
 #include "types/record_check.h"
 #include "types/stream/stream_value.h"
@@ -54,7 +55,8 @@ bool is_sound_atom(ValueType type, const Atom& atom) {
         is_expiry(atom) ? type == ValueType::hash && atom.origin == 0 : atom.role < Atom::Role::total;
     if (!has_sound_role || atom.dot.stamp < atom.dot.birth) return false;
     if (atom.origin != 0 && !(can_be_incremented(type) && has_sound_origin(atom))) return false;
-    if (type == ValueType::list) return atom.element.name.empty() && atom.role == Atom::Role::stored;
+    if (type == ValueType::list)
+        return atom.element.name.size() <= kMaxPlaceNameBytes && atom.role == Atom::Role::stored;
     if (atom.place != 0) return false;
     if (type == ValueType::zset) return !std::isnan(std::bit_cast<double>(atom.element.number));
     const auto at_ms = static_cast<int64_t>(atom.element.number);

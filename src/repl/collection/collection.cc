@@ -214,7 +214,7 @@ void append_collection(std::string& out, ValueType type, std::span<const Atom> s
     int64_t place = 0;
     for (const Atom& atom : shown) {
         append_write(dots, writers.index_of(atom.dot), atom);
-        if (type == ValueType::list) append_place(dots, atom.place, std::exchange(place, atom.place));
+        if (type == ValueType::list) append_name_and_place(dots, atom, std::exchange(place, atom.place));
     }
     for (const Atom& atom : beside) append_beside(others, writers.index_of(atom.dot), atom);
     const std::string_view all_dots = dots;
@@ -233,7 +233,8 @@ std::vector<Atom> read_shown(const CollectionHead& head, std::span<const Element
         read_write(from, head.writers, writer, atom);
         // Other types have no origins. is_sound_collection() then finds that the bytes differ.
         if (!can_be_incremented(head.type)) atom.origin = 0;
-        if (head.type == ValueType::list) atom.place = place = read_place(from, place);
+        if (head.type == ValueType::list) read_name_and_place(from, place, atom);
+        place = atom.place;
         shown.push_back(atom);
     }
     return shown;
@@ -300,7 +301,7 @@ std::optional<CollectionHead> read_collection(std::string_view bytes) {
     for (const Element& element : elements.all()) {
         atom.element = element;
         read_write(from, head.writers, writer, atom);
-        if (head.type == ValueType::list) atom.place = read_place(from, atom.place);
+        if (head.type == ValueType::list) read_name_and_place(from, atom.place, atom);
         if (!from.ok()) return false;
         if (!is_part(atom) || (atom.origin != 0 && !can_be_incremented(head.type))) return std::nullopt;
         sum ^= sum_of(atom);
@@ -361,7 +362,7 @@ bool read_beside(const CollectionHead& head, std::vector<Atom>& into) {
 void write_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
                       const Dot& dot, const WriteStamp& stamp) {
     const bool may_edit = !old.empty() && !needs_whole_collection(type, stamp);
-    if (may_edit && edit_collection(out, *read_collection(old), record, dot, stamp.intent)) return;
+    if (may_edit && edit_collection(out, *read_collection(old), record, dot, stamp)) return;
     write_whole_collection(out, old, type, record, dot, stamp);
 }
 
@@ -369,10 +370,13 @@ void write_whole_collection(std::string& out, std::string_view old, ValueType ty
                             const Dot& dot, const WriteStamp& stamp) {
     const Atoms before(old);
     const Elements now(type, record);
+    Texts texts;
     if (type == ValueType::list) {
         const bool by_time = needs_whole_collection(type, stamp);
         const Pushes pushes{by_time, by_time && stamp.pushes_to_front};
-        return append_collection(out, type, place_elements(before.shown, now.all(), dot, pushes), {}, record);
+        Texts* const names = stamp.may_name_places ? &texts : nullptr;
+        return append_collection(out, type, place_elements(before.shown, now.all(), dot, pushes, names), {},
+                                 record);
     }
     std::vector<const Atom*> renewed;
     std::vector<Atom> shown = match_names(before.shown, now.all(), dot,
@@ -380,7 +384,6 @@ void write_whole_collection(std::string& out, std::string_view old, ValueType ty
     if (stamp.adds_blindly() && !mutant("repeated-addition-lost"))
         write_again(shown, stamp.blind->elements, dot);
     std::vector<Atom> beside = still_beside(before, shown, dot);
-    Texts texts;
     if (is_increment(stamp.intent.kind))
         divide_incremented(before, type, stamp.intent, dot, shown, beside, texts);
     if (!renewed.empty())

@@ -6,7 +6,7 @@
 // If concurrent writes give an element different values, the record has the one with the later stamp. The
 // others stay beside the record until a write that has seen them replaces the element. So do the parts of a
 // number that several writers have incremented (element_total.h), and a field's new expiry (field_expiry.h).
-// List elements have places instead of names, so concurrent pushes all survive, in the same order everywhere.
+// List elements have places, so concurrent pushes all survive, in the same order everywhere.
 //
 // Bytes (docs/internals/cell-formats.md):
 //

@@ -33,10 +33,10 @@ struct Change {
 
 class Edit {
   public:
-    Edit(const CollectionHead& old, std::string_view record, const Dot& dot, const WriteIntent& intent)
+    Edit(const CollectionHead& old, std::string_view record, const Dot& dot, const WriteStamp& stamp)
         : old_(old),
           dot_(dot),
-          intent_(intent),
+          stamp_(stamp),
           record_(record),
           before_(old.type, old.record),
           now_(old.type, record),
@@ -62,7 +62,7 @@ class Edit {
 
     const CollectionHead& old_;
     const Dot& dot_;
-    const WriteIntent& intent_;
+    const WriteStamp& stamp_;
     const std::string_view record_;
     const Elements before_, now_;
     const Change change_;
@@ -91,7 +91,8 @@ class Edit {
         uint64_t writer = 0;
         Atom atom{before_[i], {}};
         read_write(from, old_.writers, writer, atom);
-        if (is_list()) atom.place = place = read_place(from, place);
+        if (is_list()) read_name_and_place(from, place, atom);
+        place = atom.place;
         const bool stays = i < change_.first || i >= change_.old_end;
         if (stays && atom.role != Atom::Role::total)
             latest_[writer] = std::max(latest_[writer], atom.dot.stamp);
@@ -141,7 +142,7 @@ bool Edit::choose_atoms() {
             std::ranges::find(gone_, now_[i].name, [](const Atom& old) { return old.element.name; });
         if (known != gone_.end() && known->element == now_[i]) {
             atom = *known;
-        } else if (const Intent intent = intent_.of(now_[i].name); is_increment(intent)) {
+        } else if (const Intent intent = stamp_.intent.of(now_[i].name); is_increment(intent)) {
             if (known != gone_.end() && (!same_entry(known->dot, dot_) ||
                                          has_expired_before_increment(old_.type, known->element, now_[i])))
                 return false;
@@ -165,7 +166,8 @@ bool Edit::place_atoms() {
     if (has_left) now.push_back(left_.element);
     for (size_t i = change_.first; i < change_.end; ++i) now.push_back(now_[i]);
     if (has_right) now.push_back(right_.element);
-    const std::vector<Atom> placed = place_elements(old, now, dot_);
+    const std::vector<Atom> placed =
+        place_elements(old, now, dot_, {}, stamp_.may_name_places ? &texts_ : nullptr);
     come_.assign(placed.begin(), placed.end());
     const auto is_as_it_was = [](const Atom& a, const Atom& b) {
         return a.dot == b.dot && a.place == b.place;
@@ -209,7 +211,7 @@ void Edit::write(std::string& out) const {
     int64_t place = change_.first != 0 ? left_.place : 0;
     const auto add = [&](const Atom& atom) {
         append_write(dots, writer_of(atom.dot), atom);
-        if (is_list()) append_place(dots, atom.place, place);
+        if (is_list()) append_name_and_place(dots, atom, place);
         place = atom.place;
     };
     for (const Atom& atom : come_) {
@@ -226,8 +228,8 @@ void Edit::write(std::string& out) const {
 }  // namespace
 
 bool edit_collection(std::string& out, const CollectionHead& old, std::string_view record, const Dot& dot,
-                     const WriteIntent& intent) {
-    return Edit(old, record, dot, intent).run(out);
+                     const WriteStamp& stamp) {
+    return Edit(old, record, dot, stamp).run(out);
 }
 
 }  // namespace torc

@@ -14,6 +14,6 @@ namespace torc {
 /// Appends the same bytes as write_collection(). Returns false and appends nothing if the change is large,
 /// involves atoms beside the record, or renumbers the writers.
 bool edit_collection(std::string& out, const CollectionHead& old, std::string_view record, const Dot& dot,
-                     const WriteIntent& intent = {});
+                     const WriteStamp& stamp = {});
 
 }  // namespace torc

@@ -103,6 +103,25 @@ inline int64_t read_place(ByteReader& from, int64_t before) {
     return before + static_cast<int64_t>(unzigzag(from.varint()));
 }
 
+/// A list element's name (list_places.h) precedes its place, behind this varint, which is no distance.
+inline constexpr uint64_t kNameFollows = UINT64_MAX;
+inline void append_name_and_place(std::string& to, const Atom& atom, int64_t before) {
+    if (!atom.element.name.empty()) {
+        append_varint(to, kNameFollows);
+        append_text(to, atom.element.name);
+    }
+    append_place(to, atom.place, before);
+}
+inline void read_name_and_place(ByteReader& from, int64_t before, Atom& into) {
+    uint64_t distance = from.varint();
+    if (__builtin_expect(distance == kNameFollows, 0)) {
+        into.element.name = from.text();
+        distance = from.varint();
+        if (into.element.name.empty() || distance == kNameFollows) from.fail();
+    }
+    into.place = before + static_cast<int64_t>(unzigzag(distance));
+}
+
 /// All fields of a collection except its elements.
 struct CollectionFrame {
     ValueType type = ValueType::list;

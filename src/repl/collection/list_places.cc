@@ -1,15 +1,17 @@
 #include "repl/collection/list_places.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <cstdlib>
 
+#include "base/bytes/coding.h"
 #include "base/mutant.h"
 
 namespace torc {
 namespace {
 
-/// The distance between pushed neighbours. It allows about twenty insertions at one point.
+/// The distance between pushed neighbours. About ten insertions at one point need no names.
 constexpr int64_t kGap = 1 << 26;
 /// Pushes that are placed by time go beyond kFar, by kFarPerMs for each millisecond since 1970. Pushes lie
 /// closer together out there, so that they don't outrun the clock.
@@ -54,13 +56,42 @@ std::vector<const Atom*> find_kept(std::span<const Atom> before, std::span<const
     return kept;
 }
 
-/// New places for the elements [first, end) between two that stay. False when there's no room.
-bool place_between(std::span<Atom> atoms, size_t first, size_t end, Pushes pushes, Rng& draw) {
-    const auto before = first == 0 ? std::nullopt : std::optional(atoms[first - 1].place);
-    const auto behind = end == atoms.size() ? std::nullopt : std::optional(atoms[end].place);
-    PlaceRoom room = PlaceRoom::of_write(before, behind, end - first, pushes, atoms[first].dot);
-    if (!room.is_enough()) return false;
-    for (size_t i = first; i < end; ++i) atoms[i].place = room.next(draw);
+std::optional<uint64_t> digit_at(std::string_view name, size_t offset) {
+    if (offset + sizeof(uint64_t) > name.size()) return std::nullopt;
+    return std::byteswap(load_le<uint64_t>(&name[offset]));
+}
+
+/// Returns a name above `low`, and with `has_high` below `high`, if there is one within kMaxPlaceNameBytes.
+std::optional<std::string> name_between(std::string_view low, std::string_view high, bool has_high,
+                                        Rng& draw) {
+    // With only one bound, a name stays close to it. Insertions at one point then need few digits.
+    constexpr uint64_t kStep = uint64_t{1} << 36, kLeastRoom = 1 << 20;
+    for (std::string name; name.size() < kMaxPlaceNameBytes;) {
+        const auto above = digit_at(low, name.size());
+        const auto below = has_high ? digit_at(high, name.size()) : std::nullopt;
+        if (has_high && !below) break;  // concurrent writers have drawn the same place
+        uint64_t from = above.value_or(below ? 0 : uint64_t{1} << 63);
+        const uint64_t room = below.value_or(UINT64_MAX) - from;
+        if (room >= kLeastRoom) {
+            const uint64_t used = above && below ? room : std::min(room, kStep);
+            if (!above && below) from = *below - used;
+            append_le(name, std::byteswap(from + used / 4 + draw.below(used / 2)));
+            return name;
+        }
+        append_le(name, std::byteswap(from));
+        has_high = has_high && room == 0;
+    }
+    return std::nullopt;
+}
+
+bool name_run(std::span<Atom> run, const Atom& left, const Atom& right, Texts& names, Rng& draw) {
+    std::string_view low = left.element.name;
+    for (Atom& atom : run) {
+        auto name = name_between(low, right.element.name, right.place == left.place, draw);
+        if (!name) return false;
+        atom.place = left.place;
+        atom.element.name = low = names.emplace_front(*std::move(name));
+    }
     return true;
 }
 
@@ -96,20 +127,36 @@ int64_t PlaceRoom::next(Rng& draw) {
     return place;
 }
 
+bool place_run(std::span<Atom> run, const Atom* left, const Atom* right, Pushes pushes, Texts* names,
+               Rng& draw) {
+    const auto place_of = [](const Atom* atom) {
+        return atom == nullptr ? std::nullopt : std::optional(atom->place);
+    };
+    PlaceRoom room =
+        PlaceRoom::of_write(place_of(left), place_of(right), run.size(), pushes, run.front().dot);
+    if (!room.is_ample() && left != nullptr && right != nullptr && names != nullptr &&
+        !mutant("list-renumbered"))
+        return name_run(run, *left, *right, *names, draw);
+    if (!room.is_enough()) return false;
+    for (Atom& atom : run) atom.place = room.next(draw);
+    return true;
+}
+
 std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
-                                 Pushes pushes) {
+                                 Pushes pushes, Texts* names) {
     const std::vector<const Atom*> kept = find_kept(before, now, pushes.in_front);
     std::vector<Atom> atoms;
     atoms.reserve(now.size());
     for (size_t i = 0; i < now.size(); ++i)
-        atoms.push_back(kept[i] != nullptr ? Atom{now[i], kept[i]->dot, kept[i]->place}
-                                           : Atom{now[i], dot, 0});
+        atoms.push_back(kept[i] != nullptr ? *kept[i] : Atom{now[i], dot, 0});
     Rng draw = places_drawn_by(dot);
     for (size_t first = 0; first < atoms.size(); ++first) {
         if (kept[first] != nullptr) continue;
         size_t end = first + 1;
         while (end < atoms.size() && kept[end] == nullptr) ++end;
-        if (!place_between(atoms, first, end, pushes, draw)) {
+        const Atom* const left = first == 0 ? nullptr : &atoms[first - 1];
+        const Atom* const right = end == atoms.size() ? nullptr : &atoms[end];
+        if (!place_run({&atoms[first], end - first}, left, right, pushes, names, draw)) {
             for (size_t i = 0; i < atoms.size(); ++i)
                 atoms[i] = {now[i], dot, static_cast<int64_t>(i) * kGap};
             break;

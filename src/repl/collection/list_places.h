@@ -1,5 +1,9 @@
 // Places are the numbers that give a list's elements the same order on all replicas. The elements that a
 // command has kept are found by comparing the old and new list, since commands change one place or one end.
+//
+// Where two places have little room between them, a new element takes the place of its left neighbour and
+// gets a *name*, which orders the elements of one place. A name is a fraction: big-endian digits of 8 bytes,
+// of which the last isn't 0. So an insertion writes no other element, and undoes no concurrent removal.
 #pragma once
 
 #include <cstddef>
@@ -10,8 +14,12 @@
 
 #include "base/random/rng.h"
 #include "repl/collection/collection.h"
+#include "repl/collection/element_total.h"
 
 namespace torc {
+
+/// This allows some 300 insertions that each go between the two before, and any number of others.
+inline constexpr size_t kMaxPlaceNameBytes = 256;
 
 struct Pushes {
     /// A new element at an end lies beyond all that were pushed there earlier, known or not. That holds until
@@ -43,9 +51,15 @@ inline Rng places_drawn_by(const Dot& dot) {
     return Rng(dot.actor + dot.stamp * 0x9e3779b97f4a7c15ULL);
 }
 
-/// `before`: in their order. Elements that stay keep dot and place, new ones get `dot`. When there is no room
-/// between two places, all elements get new ones, and with them the dot.
+/// Places new elements, which have one dot, between two neighbours. A null one stands for an end of the list.
+/// `names` keeps the bytes of their names, and is null if they may get none. Returns false if there is no
+/// room.
+bool place_run(std::span<Atom> run, const Atom* left, const Atom* right, Pushes pushes, Texts* names,
+               Rng& draw);
+
+/// `before`: in their order. Elements that stay keep dot, place and name, and new ones get `dot`. If
+/// place_run() finds no room, all elements get new places, and with them the dot.
 std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot,
-                                 Pushes pushes = {});
+                                 Pushes pushes = {}, Texts* names = nullptr);
 
 }  // namespace torc

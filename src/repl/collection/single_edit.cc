@@ -42,13 +42,21 @@ inline size_t skip_write_and_origin(std::string_view dots, size_t at) {
 struct ListDots {
     std::string_view dots;
     size_t at = 0;
-    int64_t place = 0;  // of the last one passed
+    // Of the last one passed.
+    int64_t place = 0;
+    bool is_named = false;
 
     /// Returns its write.
     [[gnu::always_inline]] std::string_view pass() {
         const std::string_view write(&dots[at], skip_write(dots, at) - at);
         at += write.size();
-        const uint64_t distance = take_distance();
+        uint64_t distance = take_distance();
+        is_named = distance == kNameFollows;
+        if (__builtin_expect(is_named, 0)) {
+            const uint64_t name_bytes = take_distance();
+            at += name_bytes;
+            distance = take_distance();
+        }
         place += static_cast<int64_t>((distance >> 1) ^ (0 - (distance & 1)));
         return write;
     }
@@ -218,12 +226,14 @@ bool SingleEdit::edit_list() {
     const size_t cut = next.at;
     int64_t left = next.place;
     if (change_.gone)
-        if (const std::string_view write = next.pass(); !remove(write, next.place)) return false;
+        if (const std::string_view write = next.pass(); next.is_named || !remove(write, next.place))
+            return false;
     const std::string_view right = next.at == dots.size() ? std::string_view() : next.pass();
+    if (!right.empty() && next.is_named) return false;
     if (change_.come) {
         PlaceRoom room(index == 0 ? std::nullopt : std::optional(left),
                        right.empty() ? std::nullopt : std::optional(next.place), 1);
-        if (!room.is_enough()) return false;
+        if (!room.is_ample()) return false;
         Rng draw = places_drawn_by(dot_);
         const int64_t drawn = room.next(draw);
         if (!add(drawn)) return false;

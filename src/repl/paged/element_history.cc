@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "repl/collection/atom_choice.h"
 #include "repl/collection/collection_parts.h"
 #include "repl/collection/field_expiry.h"
 #include "repl/collection/list_places.h"
@@ -25,7 +26,7 @@ HistoryEntry stored_by(const Element& element, const Dot& dot) {
 /// The entry of an element after a put, an increment or a new expiry.
 HistoryEntry entry_after(ValueType type, std::optional<HistoryEntry> old, const ElementChange& change,
                          const CellDelta& delta, Texts& texts) {
-    if (change.kind == ChangeKind::expiry && delta.keeps_origins && old && old->shown.dot != delta.dot) {
+    if (change.kind == ChangeKind::expiry && delta.uses_new_forms && old && old->shown.dot != delta.dot) {
         old->shown.element = change.element;
         record_expiry(old->shown, old->beside, delta.dot, texts);
         return *std::move(old);
@@ -39,7 +40,7 @@ HistoryEntry entry_after(ValueType type, std::optional<HistoryEntry> old, const 
         before = std::move(old->beside);
         before.insert(before.begin(), old->shown);
     }
-    const Intent intent = delta.keeps_origins ? Intent::increment : Intent::increment_without_origin;
+    const Intent intent = delta.uses_new_forms ? Intent::increment : Intent::increment_without_origin;
     count_increment(type, intent, std::move(before), entry.shown, entry.beside, texts);
     return entry;
 }
@@ -121,7 +122,8 @@ std::optional<ElementHistory::Atoms> ElementHistory::atoms_of(std::span<const El
             next.next();
         }
         HistoryEntry entry = ledger_.read(bytes, element.name);
-        entry.shown.element = element;
+        const std::string_view name = entry.shown.element.name;  // a list's element may have one here
+        entry.shown.element = {name, element.value, element.number};
         atoms.shown.push_back(entry.shown);
         atoms.beside.insert(atoms.beside.end(), entry.beside.begin(), entry.beside.end());
     }
@@ -219,24 +221,42 @@ bool ElementHistory::insert(const ElementChange& change, const CellDelta& delta,
     if (type_ == ValueType::stream)
         add(added);
     else
-        insert_into_list(change.index, added, delta.is_in_split || is_provisional(delta.expire_at_ms), draw);
+        insert_into_list(change.index, added, delta, draw);
     return true;
 }
 
-/// If there is no room between the neighbours, they get new places and the new dot too. The range doubles
-/// until there is room to spare (as in order maintenance, Bender et al. 2002).
-void ElementHistory::insert_into_list(size_t index, const HistoryEntry& added, bool by_time, Rng& draw) {
+void ElementHistory::insert_into_list(size_t index, HistoryEntry added, const CellDelta& delta, Rng& draw) {
+    Texts names;
+    const auto atom_at = [&](size_t at) {
+        std::optional<Atom> atom;
+        if (at >= in_order_.size()) return atom;
+        const ListCursor cursor = in_order_.from(at);
+        keep_texts(atom.emplace(ledger_.read(cursor.element(), {}).shown), names);
+        return atom;
+    };
+    const std::optional<Atom> left = index == 0 ? std::nullopt : atom_at(index - 1), right = atom_at(index);
+    const Pushes pushes{.by_time = delta.is_in_split || is_provisional(delta.expire_at_ms)};
+    if (!place_run({&added.shown, 1}, left ? &*left : nullptr, right ? &*right : nullptr, pushes,
+                   delta.uses_new_forms ? &names : nullptr, draw))
+        return make_room_in_list(index, added, draw);
+    added.bytes += added.shown.element.name.size();
+    insert_at(index, added);
+}
+
+/// The neighbours get new places and the new dot too. The range doubles until there is room to spare (as in
+/// order maintenance, Bender et al. 2002).
+void ElementHistory::make_room_in_list(size_t index, const HistoryEntry& added, Rng& draw) {
     const size_t size = in_order_.size();
     const auto entry_at = [&](size_t at) { return ledger_.read(in_order_.from(at).element(), {}); };
-    for (size_t reach = 0;; reach = 2 * reach + 1) {
+    for (size_t reach = 1;; reach = 2 * reach + 1) {
         const size_t first = index - std::min(reach, index), end = std::min(index + reach, size);
         const auto before = first == 0 ? std::nullopt : std::optional(entry_at(first - 1).shown.place);
         const auto behind = end == size ? std::nullopt : std::optional(entry_at(end).shown.place);
-        PlaceRoom room = PlaceRoom::of_write(before, behind, end - first + 1,
-                                             {.by_time = by_time && reach == 0}, added.shown.dot);
-        if (!(reach == 0 ? room.is_enough() : room.is_ample())) continue;
+        PlaceRoom room(before, behind, end - first + 1);
+        if (!room.is_ample()) continue;
         for (size_t at = first; at <= end; ++at) {
             HistoryEntry entry = at == index ? added : ledger_.remove(in_order_.from(at).element(), {});
+            entry.bytes -= std::exchange(entry.shown.element.name, {}).size();
             entry.shown.dot = added.shown.dot;
             entry.shown.place = room.next(draw);
             ledger_.enter(entry_, entry);

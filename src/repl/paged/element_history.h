@@ -83,7 +83,8 @@ class ElementHistory {
     bool put(const ElementChange& change, const CellDelta& delta);
     void put_in_state(std::string& entry, const ElementChange& change, const Dot& dot);
     bool insert(const ElementChange& change, const CellDelta& delta, Rng& draw);
-    void insert_into_list(size_t index, const HistoryEntry& added, bool by_time, Rng& draw);
+    void insert_into_list(size_t index, HistoryEntry added, const CellDelta& delta, Rng& draw);
+    void make_room_in_list(size_t index, const HistoryEntry& added, Rng& draw);
 
     ValueType type_;
     HistoryLedger ledger_;

@@ -53,11 +53,11 @@ void HistoryLedger::enter(std::string& out, const HistoryEntry& entry) {
         sum_ ^= sum_of(atom);
         return number;
     };
-    char bytes[kMaxEncodedWriteBytes + 2 * kLongestVarint];
-    char* end = write_varint(store_write(bytes, count(entry.shown), entry.shown), entry.bytes);
-    if (type_ == ValueType::list) end = store_place(end, entry.shown.place, 0);
+    char bytes[kMaxEncodedWriteBytes + kLongestVarint];
+    const char* const end = write_varint(store_write(bytes, count(entry.shown), entry.shown), entry.bytes);
     out.clear();
     out.append(bytes, static_cast<size_t>(end - bytes));
+    if (type_ == ValueType::list) append_name_and_place(out, entry.shown, 0);
     if (type_ == ValueType::stream) append_le(out, sum_of(entry.shown));
     for (const Atom& atom : entry.beside) append_beside(out, count(atom), atom);
     weight_ += weight_of(entry);
@@ -70,7 +70,7 @@ HistoryEntry HistoryLedger::read(std::string_view bytes, std::string_view name, 
     uint64_t number = 0;
     read_write(from, latest_, number, entry.shown);
     entry.bytes = from.varint();
-    if (type_ == ValueType::list) entry.shown.place = read_place(from, 0);
+    if (type_ == ValueType::list) read_name_and_place(from, 0, entry.shown);
     if (type_ == ValueType::stream) sum_of_shown = from.fixed<uint64_t>();
     while (from.left() != 0) entry.beside.push_back(read_one_beside(from, latest_));
     is_sound_ &= from.ok();

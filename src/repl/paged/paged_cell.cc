@@ -266,7 +266,8 @@ std::optional<CellDelta> write_paged(std::string& out, const CellView& head, Cel
                     stored_expiry(write.expire_at_ms, write.stamp),
                     write.changes,
                     write.stamp.split_began != 0,
-                    intent == Intent::increment || intent == Intent::set_expiry};
+                    intent == Intent::increment || intent == Intent::set_expiry ||
+                        (head.type() == ValueType::list && write.stamp.may_name_places)};
     const auto old = write.stamp.adds_blindly() ? std::nullopt : read_valid_collected(head.bytes());
     if (const auto entry = old ? continued_entry(*old, write.stamp) : std::nullopt) {
         delta.dot = NextWrite{*entry, write.stamp.stamp}.dot(*old);

@@ -12,8 +12,9 @@
 
 namespace torc {
 
-/// The bus version from which a node reads origins (element_total.h), the expiries beside fields
-/// (field_expiry.h), folded counters (cell_trim.h) and the logs of blind values (blind_values.h).
+/// The bus version from which a node reads origins (element_total.h), expiry atoms (field_expiry.h), the
+/// names of list elements (list_places.h), folded counters (cell_trim.h) and the logs of blind values
+/// (blind_values.h).
 inline constexpr uint16_t kBusVersionOrigins = 11;
 
 /// What a write does to an element that it changes. The values are those of an edit's bytes (cell_edit.h).
@@ -52,6 +53,8 @@ struct WriteStamp {
     Stamp least_birth = 0;
     WriteIntent intent = {};
     bool pushes_to_front = false;
+    /// All members read the names of list elements (list_places.h).
+    bool may_name_places = false;
 
     bool adds_blindly() const { return blind != nullptr && blind->adds; }
     /// True if the write may use this entry of the context, in a copy that may be continued.

@@ -51,7 +51,9 @@ class SingleEdits : public testing::TestWithParam<Shape> {
             if (size > 1 && rng_.one_in(4))
                 list.replace(rng_.below(size), name_);
             else
-                erases ? list.erase(rng_.below(size)) : list.insert(rng_.below(size + 1), name_);
+                erases ? list.erase(rng_.below(size))
+                       : list.insert(rng_.below(rng_.one_in(2) ? size + 1 : std::min<size_t>(size + 1, 3)),
+                                     name_);
             record_ = list.bytes();
         }
     }
@@ -73,7 +75,7 @@ class SingleEdits : public testing::TestWithParam<Shape> {
     }
 
     Rng rng_{3};
-    WriteStamp stamp_{1, 1000};
+    WriteStamp stamp_{.actor = 1, .stamp = 1000, .may_name_places = true};
     std::string before_, cell_, record_, name_, edit_;
     int64_t expire_at_ms_ = kNoExpiry;
 };
