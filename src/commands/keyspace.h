@@ -78,9 +78,6 @@ class Keyspace {
     virtual void put_field_expiries(std::string_view key, std::string_view bytes, int64_t expire_at_ms) {
         put(key, ValueType::hash, bytes, expire_at_ms);
     }
-    /// False if another node may have renewed fields of this hash that look expired here. A command then
-    /// leaves them for the removal in the background, which asks the other replicas first.
-    virtual bool may_drop_expired_fields(std::string_view /*key*/) { return true; }
     /// As put(), for a change that can't serve any command that waits for the key: none of them is run.
     virtual void put_unannounced(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
         put(key, type, bytes, expire_at_ms);

@@ -41,9 +41,6 @@ Coordinator::Coordinator(WorkerCore& worker)
       transactions_(std::make_unique<TransactionLayer>(worker, peers_, rules_, forwarder_, router_)),
       server_(peers_, sync_, make_executor_, worker.node.renamed) {
     cells_.page_later = [this](std::string_view key) { page_whole_in_background(peers_, key); };
-    cells_.has_all_renewals = [this](ShardId shard) {
-        return peers_.own_copy.may_expire(shard) && !peers_.plans.ring().state().has_several_datacenters();
-    };
     cells_.size_limits = &peers_.links.size_limits();
     cells_.step_host = &transactions_->step_host();
     worker.run.cells = &cells_;

@@ -133,16 +133,32 @@ TEST_P(RacingDatacenters, AFieldExpiryLosesNoIncrementOrValue) {
     expect_everywhere("HTTL {t}hash FIELDS 2 stored added", "*2\r\n:-1\r\n:-1\r\n");
 }
 
-TEST_P(RacingDatacenters, AWriteToAnotherFieldRemovesNoRenewedOne) {
-    run(a_, {"HSETEX {t}hash EX 2 FIELDS 3 renewed v left v again v"});
+TEST_P(RacingDatacenters, AWriteInDoubtRemovesNothingThatWasRenewed) {
+    ask(connect(a_), {"HSETEX {t}hash PX 500 FIELDS 1 f v", "HSETEX {t}alone PX 500 FIELDS 1 f v",
+                      "SADD {t}set m", "PEXPIRE {t}set 500"});
     isolate(a_);
-    run(b_, {"HPERSIST {t}hash FIELDS 1 renewed"});
-    cluster_.run_for(2 * kS);
-    race({"HSETEX {t}hash EX 9000 FIELDS 1 other v", "HSET {t}hash again w"}, {});
-    cluster_.run_for(10 * kS);
-    expect_everywhere("HMGET {t}hash renewed left again other",
-                      "*4\r\n" + bulk("v") + "$-1\r\n" + bulk("w") + bulk("v"));
-    expect_everywhere("HLEN {t}hash", fmt::format(":{}\r\n", GetParam() + 3));
+    ASSERT_EQ(
+        ask(connect(b_), {"HPERSIST {t}hash FIELDS 1 f", "HPERSIST {t}alone FIELDS 1 f", "PERSIST {t}set"}),
+        "*1\r\n:1\r\n*1\r\n:1\r\n:1\r\n");
+    cluster_.run_for(300 * kMs);
+    for (const char* const write : {"HSET {t}hash g v", "HINCRBY {t}alone g 1", "SADD {t}set other"})
+        send(a_, kLane, write);
+    cluster_.run_for(5 * kS);
+    cluster_.net.heal();
+    settle();
+    expect_everywhere("HGET {t}hash f", bulk("v"));
+    expect_everywhere("HGET {t}alone f", bulk("v"));
+    expect_everywhere("SISMEMBER {t}set m", ":1\r\n");
+}
+
+TEST_P(RacingDatacenters, APipelineKeepsItsOrderAroundAnExpiredKey) {
+    const Connection client = connect(a_);
+    for (int round = 0; round < 20; ++round) {
+        write(client, {"SET {t}n 5 PX 1"});
+        cluster_.run_for(5 * kMs);
+        ASSERT_EQ(ask(client, {"INCR {t}other", "INCR {t}n", "GET {t}n", "MULTI", "INCR {t}n", "EXEC"}),
+                  fmt::format("+OK\r\n:{}\r\n:1\r\n$1\r\n1\r\n+OK\r\n+QUEUED\r\n*1\r\n:2\r\n", round + 1));
+    }
 }
 
 TEST_P(RacingDatacenters, InsertionsAtOnePointWriteNoOtherElement) {

@@ -46,13 +46,6 @@ std::optional<FoundHash> find_hash(Call& call, std::string_view key, unsigned tr
                                          named_pages(call.keys, key, value->bytes));
 }
 
-std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view key) {
-    auto found = find_hash(call, key, Keyspace::kUsed);
-    if (found && found->fields.expiring() && !call.keys.may_drop_expired_fields(key))
-        found->fields.keep_expired();
-    return found;
-}
-
 bool prefetch_field(const Lookahead& ahead) {
     if (ahead.type == ValueType::hash)
         HashValue::prefetch(ahead.record, ahead.pages, ahead.element.emplace(ahead.args[2]));
@@ -68,8 +61,7 @@ bool put_field(Call& call, HashValue& hash, std::string_view name, std::string_v
         static_cast<uint64_t>(limits.hash_listpack_entries.load(std::memory_order_relaxed));
     const auto max_bytes =
         static_cast<uint64_t>(limits.hash_listpack_value_bytes.load(std::memory_order_relaxed));
-    if (hash.size_with_expired() > max_fields || name.size() > max_bytes || value.size() > max_bytes)
-        hash.outgrow();
+    if (hash.size() > max_fields || name.size() > max_bytes || value.size() > max_bytes) hash.outgrow();
     return is_new;
 }
 

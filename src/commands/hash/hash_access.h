@@ -24,7 +24,9 @@ struct FoundHash {
 /// Returns nothing after replying with WRONGTYPE. Keyspace::look() explains `traces`.
 std::optional<FoundHash> find_hash(Call& call, std::string_view key,
                                    unsigned traces = Keyspace::kCounted | Keyspace::kUsed);
-std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view key);
+inline std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view key) {
+    return find_hash(call, key, Keyspace::kUsed);
+}
 
 /// For the row of a command whose first argument after the key is a field's name.
 bool prefetch_field(const Lookahead& ahead);

@@ -309,11 +309,6 @@ void CellKeyspace::put_field_expiries(std::string_view key, std::string_view byt
     put_after_draft(key, {ValueType::hash, bytes, expire_at_ms}, {Intent::set_expiry});
 }
 
-bool CellKeyspace::may_drop_expired_fields(std::string_view key) {
-    return run_.is_linearizable || run_.cells->has_all_renewals(ref(key).shard()) ||
-           mutant("stale-fields-dropped");
-}
-
 void CellKeyspace::put_after_draft(std::string_view key, const Value& value, const WriteIntent& intent) {
     if (draft_of(key) == nullptr) return put_value(key, value.type, value.bytes, value.expire_at_ms, intent);
     const std::string record(value.bytes);  // which may be the draft's

@@ -51,7 +51,6 @@ class CellKeyspace final : public StoreKeyspace {
     void put_incremented(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
                          std::string_view element) override;
     void put_field_expiries(std::string_view key, std::string_view bytes, int64_t expire_at_ms) override;
-    bool may_drop_expired_fields(std::string_view key) override;
     std::span<char> edit(std::string_view key) override;
     bool erase(std::string_view key) override;
     void set_expiry(std::string_view key, int64_t at_ms) override;

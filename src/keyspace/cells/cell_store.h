@@ -89,8 +89,6 @@ class CellStore {
 
     /// If set, a new collection above ClusterCore::most_written_bytes() is stored whole, and its key told.
     std::function<void(std::string_view key)> page_later;
-    /// True if no other node can have renewed a key or field of the shard without this one's knowledge.
-    std::function<bool(ShardId)> has_all_renewals = [](ShardId) { return true; };
     /// Are all members known to take deltas? The first release has large strings, too.
     bool may_page_strings = false;
     /// Are all members known to take repl/cell/group_edits.h?

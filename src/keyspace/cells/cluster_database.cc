@@ -35,10 +35,6 @@ void ClusterDatabase::put_field_expiries(std::string_view key, std::string_view 
     cells_.put_field_expiries(name_of(key).view(), bytes, expire_at_ms);
 }
 
-bool ClusterDatabase::may_drop_expired_fields(std::string_view key) {
-    return cells_.may_drop_expired_fields(name_of(key).view());
-}
-
 void ClusterDatabase::put_unannounced(std::string_view key, ValueType type, std::string_view bytes,
                                       int64_t expire_at_ms) {
     cells_.put_unannounced(name_of(key).view(), type, bytes, expire_at_ms);

@@ -25,7 +25,6 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     void put_incremented(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
                          std::string_view element) override;
     void put_field_expiries(std::string_view key, std::string_view bytes, int64_t expire_at_ms) override;
-    bool may_drop_expired_fields(std::string_view key) override;
     void put_unannounced(std::string_view key, ValueType type, std::string_view bytes,
                          int64_t expire_at_ms) override;
     std::span<char> edit(std::string_view key) override;

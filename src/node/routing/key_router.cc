@@ -67,6 +67,16 @@ bool is_any_write_blind(const PeerLayer& peers, const RouteInput& in, const Shar
            peers.levels.sloppy_quorum(in.client) == SloppyQuorum::yes;
 }
 
+/// True if another datacenter may have renewed keys that look expired here, and the write must not undo that.
+/// The levels are those at which KeyRouter::route_expiry() reads a majority of all replicas.
+bool needs_remote_renewals(const PeerLayer& peers, const RouteInput& in, const ShardPlan& replicas,
+                           Consistency level) {
+    return !std::ranges::all_of(replicas.replicas, &Replica::local) && level != Consistency::local_quorum &&
+           (in.spec().flags & kTransactionStep) == 0 &&
+           CommandRules::blindness(in) != Blindness::overwrites &&
+           !is_any_write_blind(peers, in, replicas, level) && !mutant("remote-renewal-missed");
+}
+
 ShardPlan without_refusing_disks(ShardPlan plan, const ReplicaDisks& disks) {
     for (Replica& replica : plan.replicas) replica.usable &= replica.self || !refuses_data(replica.disk);
     std::erase_if(plan.fallbacks, [&](NodeId node) { return refuses_data(disks.state_of(node)); });
@@ -124,8 +134,12 @@ inline Routed KeyRouter::route_write_here(const RouteInput& in, ShardId shard, C
     attempt.is_blind = use == Use::blind_write;
     attempt.adds_blindly = attempt.overwrites_blindly = false;
     if (!can_write(in, replicas, level, rules_.bytes_added(in))) return Routed::refused;
-    const Need need =
+    Need need =
         mutant("stale-coordinator") ? Need::nothing : peers_.own_copy.need_of(shard, use, level, copies);
+    const bool may_miss_renewals =
+        need == Need::nothing && needs_remote_renewals(peers_, in, replicas, level);
+    attempt.may_miss_renewals = may_miss_renewals && !in.client.cluster.command.needs_majority;
+    if (may_miss_renewals && in.client.cluster.command.needs_majority) need = Need::quorum_read;
     const bool is_strict = ConsistencyLevels::strict(in.client);
     if (need == Need::nothing && !is_strict && (in.spec().flags & kReadsQuorumFirst) == 0 &&
         !lacks_handoff(in))

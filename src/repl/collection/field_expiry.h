@@ -10,8 +10,8 @@
 // never counts again, since a write that removes an expiry atom also removes the value, or names it in a new
 // one.
 //
-// A concurrent removal of the field holds, also one for expiry. So only a node that has all renewals may
-// remove expired fields (Keyspace::may_drop_expired_fields).
+// A concurrent removal of the field holds, also one for expiry. So a node must know the renewals before it
+// removes an expired field, as for a key (docs/internals/backing.md).
 //
 // Pure functions; thread-safe.
 #pragma once

@@ -75,7 +75,7 @@ void HashValue::add_to_count(int by) {
 
 void HashValue::begin_change() {
     changed_ = true;
-    if (stale_ && !keeps_expired_) drop_expired();
+    if (stale_) drop_expired();
 }
 
 bool HashValue::remove_expired(DropLimit limit) {
@@ -146,8 +146,7 @@ bool HashValue::put(std::string_view name, std::string_view value, int64_t expir
     begin_change();
     if (expire_at_ms != kNoExpiry && !expiring()) make_expiring();
     const size_t at = offset_of(name);
-    if (at == 0 || gone(entry_at(at))) {
-        if (at != 0) erase_at(at);
+    if (at == 0) {
         append(field);
         return true;
     }
@@ -184,14 +183,11 @@ bool HashValue::erase(std::string_view name) {
     if (found == 0 || gone(entry_at(found))) return false;
     const bool moves = stale_;  // dropping expired fields moves this one
     begin_change();
-    erase_at(moves ? offset_of(name) : found);
-    return true;
-}
-
-void HashValue::erase_at(size_t offset) {
-    bytes_.splice(offset, entry_at(offset).size, 0);
+    const size_t at = moves ? offset_of(name) : found;
+    bytes_.splice(at, entry_at(at).size, 0);
     add_to_count(-1);
     index_.clear();
+    return true;
 }
 
 std::vector<HashField> HashValue::fields_at(std::span<const uint64_t> places) const {
@@ -227,13 +223,14 @@ std::string_view HashValue::encoding() const {
 void HashValue::note_expiries() {
     int64_t first = std::numeric_limits<int64_t>::max();
     int64_t last = 0;
-    for (size_t at = begin(); at < bytes_.size();) {
-        const Entry entry = entry_at(at);
-        at += entry.size;
-        const int64_t at_ms = entry.field.expire_at_ms;
-        if (at_ms != kNoExpiry) first = std::min(first, at_ms);
-        last = at_ms == kNoExpiry || last == kNoExpiry ? kNoExpiry : std::max(last, at_ms);
-    }
+    walk([&](const HashField& field) {
+        if (field.expire_at_ms == kNoExpiry) {
+            last = kNoExpiry;
+            return;
+        }
+        first = std::min(first, field.expire_at_ms);
+        if (last != kNoExpiry) last = std::max(last, field.expire_at_ms);
+    });
     char* const all = bytes_.writable();
     store_le(all + kFirstExpiryAt, first);
     store_le(all + kLastExpiryAt, last);
@@ -313,7 +310,7 @@ int64_t HashValue::set_expiry_in_pages(std::string_view name, int64_t at_ms) {
         paged_ = std::make_unique<Pages>(expiries_->field_pages(), paged_->state());
     }
     const int64_t before_ms = expiries_->set(name, at_ms);
-    if (!keeps_expired_) drop_in_pages(kDroppedByChange);
+    drop_in_pages(kDroppedByChange);
     return before_ms;
 }
 

@@ -61,19 +61,13 @@ class HashValue {
     /// Hints that the field with this name will be read soon. `record_bytes` name `pages`.
     static void prefetch(std::string_view record_bytes, PageSet& pages, std::string_view name);
 
-    /// True once a field has had an expiry.
-    bool expiring() const { return (layout() & kExpiring) != 0; }
-    /// From now on a change leaves the other fields that have expired in the record, where they stay hidden.
-    void keep_expired() { keeps_expired_ = true; }
-
     /// Returns the bytes to store under the key.
     std::string_view bytes();
 
     size_t size() const {
         if (__builtin_expect(stale_ || expiries_ != nullptr, 0)) return live_fields();
-        return size_with_expired();
+        return paged_ != nullptr ? paged_->size() : stored_fields();
     }
-    size_t size_with_expired() const { return paged_ != nullptr ? paged_->size() : stored_fields(); }
     bool empty() const { return size() == 0; }
     std::optional<HashField> find(std::string_view name);
 
@@ -164,6 +158,7 @@ class HashValue {
     }
 
     unsigned char layout() const { return static_cast<unsigned char>(bytes_.data()[0]); }
+    bool expiring() const { return (layout() & kExpiring) != 0; }
     size_t begin() const { return expiring() ? kExpiringHeader : kPlainHeader; }
     size_t stored_fields() const { return load_le<uint32_t>(bytes_.data() + kCountAt); }
     bool has_come(int64_t at_ms) const { return at_ms != kNoExpiry && at_ms <= now_ms_; }
@@ -178,7 +173,6 @@ class HashValue {
     void append(const HashField& field);
     void begin_change();
     void drop_expired();
-    void erase_at(size_t offset);
     void make_expiring();
     void add_to_count(int by);
     void note_expiries();
@@ -217,7 +211,6 @@ class HashValue {
     int64_t now_ms_;
     bool stale_ = false;  // some fields may have expired
     bool changed_ = false;
-    bool keeps_expired_ = false;
 };
 
 }  // namespace torc

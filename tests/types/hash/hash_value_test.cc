@@ -99,22 +99,6 @@ TEST(HashValueTest, ExpiredFieldsAreGoneAtOnceAndRemovedByTheNextChange) {
     EXPECT_EQ(hash.text(), "stays=1 new=3 ");
 }
 
-TEST(HashValueTest, ExpiredFieldsThatAreKeptStayHidden) {
-    HashValue before({});
-    for (const char* const name : {"kept", "written"}) before.put(name, "old", 2000);
-    before.put("removed", "old");
-    HashValue hash(before.bytes(), 2000);
-    hash.keep_expired();
-    EXPECT_TRUE(hash.put("written", "new"));
-    EXPECT_TRUE(hash.erase("removed"));
-    EXPECT_TRUE(hash.dropped().empty());
-    HashValue after(hash.bytes(), 2000);
-    EXPECT_EQ(after.size(), 1U);
-    EXPECT_EQ(after.find("written")->value, "new");
-    EXPECT_FALSE(after.find("kept"));
-    EXPECT_EQ(HashValue(hash.bytes(), 1999).find("kept")->expire_at_ms, 2000);
-}
-
 TEST(HashValueTest, PutTakesAnExpiryAway) {
     StoredHash hash;
     hash.put("a", "1", 2000);

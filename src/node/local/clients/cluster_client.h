@@ -158,6 +158,7 @@ struct ClusterClient {
         bool is_blind = false;             // a write for which fallback replicas count, whatever they know
         bool adds_blindly = false;         // such an addition, for which no majority could be read
         bool overwrites_blindly = false;   // likewise a SET, unless all writes count as blind
+        bool may_miss_renewals = false;    // a write that hasn't read the keys from the other datacenters
     } attempt;
 
     /// What lasts over all attempts, until the command has run.
@@ -165,7 +166,7 @@ struct ClusterClient {
         bool needs_all_slots = false;  // its script was taken back, for a key of another slot
         bool has_late_commands = false;  // its node commands stay on this node (late_commands.h)
         bool needs_catch_up = false;   // it must not run while undeclared keys may be stale
-        bool needs_majority = false;   // its addition can't be blind, given its key's state
+        bool needs_majority = false;   // it must read a majority first, given its key's state
         bool finds_no_element = false;  // a blocking pop that has tried to run directly on its leader
         bool has_watched_versions = false;  // a WATCH has added its keys to Watch::keys
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read

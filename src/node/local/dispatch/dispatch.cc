@@ -80,16 +80,18 @@ Outcome route_again(WorkerCore& worker, ClientCore& client) {
     return abandon_attempt(worker, client);
 }
 
-/// For a blind addition, under its locks. It would empty a key or drop a field that looks expired, although
-/// other replicas may have renewed it, and would rewrite a large filter whole. It must then be routed again,
-/// as any other write.
+/// For a write that may have missed other writes, under its locks. It would empty a key or drop a field that
+/// looks expired, although other replicas may have renewed it. A blind addition would also rewrite a large
+/// filter whole. The write must then be routed again, and read a majority first.
 bool finds_unmergeable_key(WorkerCore& worker, ClientCore& client) {
-    const auto is_unmergeable = [&worker](const KeyRef& key) {
+    const bool adds_blindly = client.cluster.attempt.adds_blindly;
+    const auto is_unmergeable = [&worker, adds_blindly](const KeyRef& key) {
         const Record* const record = worker.run.store.lookup(0, key).record;
         if (record == nullptr) return false;
         const CellView view = CellView::of_valid(record->value());
         const CellFacts facts = cell_facts(key.bytes, view);
-        return (facts.has_expiry && facts.due_ms <= worker.now_ms) || is_too_large_for_blind_value(view);
+        return (facts.has_expiry && facts.due_ms <= worker.now_ms) ||
+               (adds_blindly && is_too_large_for_blind_value(view));
     };
     if (std::ranges::none_of(worker.run.known, is_unmergeable)) return false;
     client.cluster.attempt = {};
@@ -495,7 +497,9 @@ template <bool kShort>
         return abandon_attempt(worker, client);
     if (!kShort && __builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
         return route_again(worker, client);
-    if (!kShort && __builtin_expect(client.cluster.attempt.adds_blindly, 0) &&
+    if (!kShort &&
+        __builtin_expect(client.cluster.attempt.adds_blindly || client.cluster.attempt.may_miss_renewals,
+                         0) &&
         finds_unmergeable_key(worker, client))
         return route_again(worker, client);
     if (__builtin_expect(command.same_key != 0, 0)) prefetch_pages(worker, command);
