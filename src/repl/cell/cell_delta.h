@@ -47,7 +47,7 @@ struct CellDelta {
     int64_t expire_at_ms = kNoExpiry;
     std::string_view changes;
     // Both need bus version 11.
-    bool is_in_split = false;    // see WriteStamp::split_began
+    bool is_in_split = false;     // see WriteStamp::split_began
     bool uses_new_forms = false;  // it may write origins, expiry atoms and names in a list
 };
 /// Returns nothing if the header is malformed. The changes aren't checked.

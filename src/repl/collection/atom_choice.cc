@@ -59,8 +59,12 @@ void AtomChoice::choose(std::span<const Atom> all) {
 void AtomChoice::choose_one(std::span<const Atom> atoms) {
     if (atoms.size() == 1 && is_part(atoms[0])) return show(atoms, {});
     std::vector<Atom> stored, parts, expiries;
-    for (const Atom& atom : atoms)
-        (is_expiry(atom) ? expiries : atom.role == Atom::Role::added ? parts : stored).push_back(atom);
+    for (const Atom& atom : atoms) {
+        if (is_expiry(atom))
+            expiries.push_back(atom);
+        else
+            (atom.role == Atom::Role::added ? parts : stored).push_back(atom);
+    }
     // The cap goes by origins, which no increment changes. Otherwise two replicas could each drop the value
     // that the other keeps.
     for (; stored.size() > max_siblings_; ++dropped)

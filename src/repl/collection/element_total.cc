@@ -154,7 +154,7 @@ void count_increment(ValueType type, Intent intent, std::vector<Atom> before, At
         before.clear();
     std::vector<Atom> expiries;
     std::ranges::copy_if(before, std::back_inserter(expiries), is_expiry);
-    // A beaten value's writer may be raising it, and then takes the value that wins here for beaten.
+    // Beaten values stay. Another copy may show one of them, and the two would each remove the other's value.
     std::vector<Atom> beaten;
     if (intent == Intent::increment) std::ranges::copy_if(before, std::back_inserter(beaten), is_beaten);
     std::erase_if(before, [](const Atom& atom) { return !is_part(atom); });

@@ -47,8 +47,8 @@ inline bool has_expired_before_increment(ValueType type, const Element& before, 
 
 /// Moves the amounts of writers that have ended into the part of the writer `dot`, which then stands alone in
 /// the place of `total`. That part keeps its origin, so the fold can't undo a concurrent removal or write.
-/// Returns false and changes nothing unless all replicas know that origin, and no other writer goes on. So
-/// two nodes never fold the same amount.
+/// Returns false and changes nothing unless all replicas know that origin, and all other writers have ended.
+/// So two nodes never fold the same amount.
 bool fold_parts(Atom& total, std::vector<Atom>& beside, const Dot& dot, const FoldTests& tests);
 
 /// True if another copy has removed or replaced an earlier version of the atom. `seen_origin`: that copy

@@ -18,7 +18,7 @@
 
 namespace torc {
 
-/// This allows some 300 insertions that each go between the two before, and any number of others.
+/// This allows some 300 insertions that each go between the two before, and millions of others.
 inline constexpr size_t kMaxPlaceNameBytes = 256;
 
 struct Pushes {

@@ -1,9 +1,8 @@
 // The totals of a history (element_history.h): its sum for the digest, its weight, and its writers. The
 // ledger also encodes the entries, because they refer to writers by its numbers.
 //
-//   entry    [write][varint: bytes of the element][of a list: name and place][of a stream: its part of the
-//   sum 8]
-//            [what stands beside it]...             as in a whole collection (collection_parts.h)
+//   entry    [write][varint: bytes of the element][of a list: name and place]
+//            [of a stream: its part of the sum 8][what stands beside it]...     (see collection_parts.h)
 //   ledger   for each writer, in the order of the collection's: [varint number][varint: its atoms]
 //
 // One thread.

@@ -196,7 +196,7 @@ class OneCoordinator(ThreeNodes):
                                   [b"__keyevent@0__:expired", node.name.encode()]])
 
     def test_a_sentinel_cannot_demote_a_node(self):
-        self.nodes[0].call("SET", "kept", 1)
+        self.nodes[0].call("TORC.WITH", "R", "quorum", "W", "all", "SET", "kept", 1)  # REPLICAOF looks at its own node
         with self.nodes[0].client() as bystander:
             for node, other in zip(self.nodes, self.nodes[1:] + self.nodes[:1]):
                 for target in (other.address, ("NO", "ONE")):  # the transaction that redis-sentinel sends
