@@ -91,6 +91,15 @@ std::array<uint64_t, 2> limit_numbers(const std::string& path) {
     return numbers;
 }
 
+/// The limit of a group in v1, which includes those of ancestors that a container can't see. 0: unknown.
+uint64_t hierarchical_memory_limit(const std::string& folder) {
+    std::ifstream file(folder + "/memory.stat");
+    std::string name;
+    for (uint64_t number = 0; file >> name >> number;)
+        if (name == "hierarchical_memory_limit") return number;
+    return 0;
+}
+
 /// A `limit` of 0 is none.
 void tighten_limit(std::optional<uint64_t>& lowest, uint64_t limit) {
     if (limit != 0) lowest = std::min(lowest.value_or(limit), limit);
@@ -138,9 +147,9 @@ std::optional<uint64_t> CgroupLimits::memory_bytes() const {
         for (const char* name : {"/memory.max", "/memory.high"})
             tighten_limit(lowest, limit_numbers(folder + name)[0]);
     for (const std::string& folder : v1_memory_)
-        if (const uint64_t bytes = limit_numbers(folder + "/memory.limit_in_bytes")[0];
-            bytes < kUnlimitedInV1)
-            tighten_limit(lowest, bytes);
+        for (const uint64_t bytes :
+             {limit_numbers(folder + "/memory.limit_in_bytes")[0], hierarchical_memory_limit(folder)})
+            if (bytes < kUnlimitedInV1) tighten_limit(lowest, bytes);
     return lowest;
 }
 

@@ -65,12 +65,23 @@ TEST_F(CgroupLimitsTest, V1InAContainerThatSeesOnlyItsOwnGroup) {
     EXPECT_EQ(limits().memory_bytes(), 1048576u);
 }
 
+TEST_F(CgroupLimitsTest, V1HasTheLimitOfAHiddenParent) {
+    add_line("cgroup", "4:memory:/pod/container");
+    mount("/pod/container", "/memory", "cgroup cgroup rw,memory");
+    add_line("memory/memory.limit_in_bytes", "9223372036854771712");
+    add_line("memory/memory.stat", "cache 4096\nhierarchical_memsw_limit 1024");
+    EXPECT_EQ(limits().memory_bytes(), std::nullopt);
+    add_line("memory/memory.stat", "hierarchical_memory_limit 536870912");
+    EXPECT_EQ(limits().memory_bytes(), 536870912u);
+}
+
 TEST_F(CgroupLimitsTest, V1WithoutLimits) {
     add_line("cgroup", "1:cpu,memory:/");
     mount("/", "/v1", "cgroup cgroup rw,cpu,memory");
     add_line("v1/cpu.cfs_quota_us", "-1");
     add_line("v1/cpu.cfs_period_us", "100000");
     add_line("v1/memory.limit_in_bytes", "9223372036854771712");
+    add_line("v1/memory.stat", "hierarchical_memory_limit 9223372036854771712");
     EXPECT_EQ(limits().processors(), std::nullopt);
     EXPECT_EQ(limits().memory_bytes(), std::nullopt);
 }

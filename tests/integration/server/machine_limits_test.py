@@ -57,6 +57,13 @@ class MachineLimits(unittest.TestCase):
                               "memory/memory.limit_in_bytes": "268435456"}, "--io-threads", "3")
         self.assertEqual(self.figures(node), (3, 256 << 20))
 
+    def test_cgroup_v1_with_a_limit_on_a_hidden_parent(self):
+        node = self.start_in({"cgroup": "2:memory:/pod/torc",
+                              "mountinfo": f"2 1 0:2 /pod/torc {self.root}/memory rw - cgroup none rw,memory",
+                              "memory/memory.limit_in_bytes": "9223372036854771712",
+                              "memory/memory.stat": "cache 0\nhierarchical_memory_limit 536870912"})
+        self.assertEqual(self.figures(node)[1], 512 << 20)
+
     def fill(self, node, count):
         with node.client(60) as client:
             return client.pipeline([("SET", number, VALUE) for number in range(count)], chunk=100)
