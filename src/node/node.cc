@@ -254,7 +254,8 @@ Result<void> Node::shutdown() {
     if (core_->store == nullptr || loading() || core_->leaves_unsaved.load()) return {};
     parts_->faces.backups().save_rdb_at_exit();
     if (core_->store->log_enabled()) core_->store->checkpoint();  // spares the next start the deltas
-    if (auto closed = core_->store->log().close(); !closed) return closed;
+    // Without a log, only a backup that has failed already can have left something unwritten.
+    if (auto closed = core_->store->log().close(); !closed && core_->store->log_enabled()) return closed;
     return parts_->promise_file != nullptr && has_kept_all() ? parts_->promise_file->note_clean_stop()
                                                              : Result<void>();
 }
@@ -687,7 +688,7 @@ Result<void> Node::end_import() {
     // The next start won't import again, so a node without a log writes the data once, as for a backup.
     if (Store& store = *core_->store; !store.log_enabled()) {
         if (const auto logged = store.set_log_enabled(true); !logged)
-            log_warning("The imported data won't survive a restart: {}", logged.error().message);
+            log_warning("The imported data is in memory only: {}", logged.error().message);
         (void)store.set_log_enabled(core_->wants_log());
     }
     return mark_done(kImportMarkName);

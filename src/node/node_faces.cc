@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "base/config/file_paths.h"
 #include "base/memory/allocator.h"
 #include "base/memory/machine_limits.h"
 #include "keyspace/cells/average_ttl.h"
@@ -147,7 +148,7 @@ ServerFacts server_facts(const NodeCore& node) {
     facts.started_ms = node.environment.clock.wall_ms() - node.environment.clock.uptime_ms();
     facts.lru_clock = static_cast<uint32_t>(node.environment.clock.wall_ms() / 1000) & 0xffffff;
     if (port != 0) add_tcp_listener(facts, "tcp", port, node.config.text("bind"));
-    if (const std::string socket = node.config.text("unixsocket"); !socket.empty()) {
+    if (const std::string socket = file_to_create(node.config, "unixsocket"); !socket.empty()) {
         ServerFacts::Listener& listener = facts.listeners.emplace_back();
         listener.kind = "unix";
         listener.binds.push_back(socket);

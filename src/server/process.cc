@@ -10,12 +10,11 @@
 #include <cstdio>
 #include <cstring>
 #include <exception>
-#include <filesystem>
 #include <fstream>
 #include <new>
 #include <system_error>
 
-#include "base/io/disk.h"
+#include "base/config/config_file.h"
 #include "base/io/log.h"
 #include "base/memory/allocator.h"
 
@@ -59,27 +58,15 @@ void PidFile::remove() {
     path_.clear();
 }
 
-Result<void> prepare_data_directory(const std::string& path) {
-    std::error_code error;
-    const std::filesystem::file_status found = std::filesystem::status(path, error);
-    if (std::filesystem::is_directory(found) && ::access(path.c_str(), W_OK | X_OK) == 0) return {};
-    if (std::filesystem::exists(found) && !std::filesystem::is_directory(found))
-        return fail(ErrorKind::invalid, fmt::format("`dir` is {}, which is not a directory", path));
-    if (found.type() != std::filesystem::file_type::not_found)
-        return fail(
-            ErrorKind::refused,
-            fmt::format("`dir` is {}: {}. This server runs as user id {}, which needs write permission there",
-                        path, error ? error.message() : std::strerror(errno), ::geteuid()));
-    const std::filesystem::path above = std::filesystem::path(path + "/").parent_path().parent_path();
-    if (!above.empty() && !std::filesystem::exists(above, error))
-        return fail(ErrorKind::not_found,
-                    fmt::format("`dir` is {}, but there's no directory {}: correct the path, or create it",
-                                path, above.string()));
-    if (auto made = posix_disk().make_directory(path); !made) return made;
-    log_warning(
-        "Created the missing directory {}, so the store is empty. If you expected data, stop and check `dir`",
-        path);
-    return {};
+void hide_secret_arguments(int argc, char** argv) {
+    if (argc < 2) return;
+    // The kernel shows the bytes from the first argument to the end of the last, which it placed side by
+    // side.
+    char* const end = argv[argc - 1] + std::strlen(argv[argc - 1]) + 1;
+    char* next = argv[1];
+    for (const std::string& argument : without_secrets({argv + 1, argv + argc}))
+        next = std::copy_n(argument.c_str(), argument.size() + 1, next);
+    std::fill(next, end, '\0');
 }
 
 FileRoom make_room_for_files(int64_t clients) {

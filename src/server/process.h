@@ -1,5 +1,5 @@
-// What a server does to its own process: into the background, its pid into a file, its limit on open files; and
-// whether it was told of a place that can be meant.
+// What a server does to its own process: into the background, its pid into a file, its limit on open files,
+// and what the process list shows of it.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,9 @@ namespace torc {
 /// Goes on in a child without a terminal; the parent exits with 0. Before any thread is started.
 Result<void> daemonize();
 
-/// `path` may be new, since scripts start nodes with `--dir d1`: it's made, and a warning says that the store is empty.
-/// When what is above it is missing too, the path is misspelt: an error, and nothing is made. Another error: this process
-/// may not write there.
-Result<void> prepare_data_directory(const std::string& path);
+/// Overwrites the values of secret directives, which the process list would show to every user. Of `argv`,
+/// only the program's name is usable afterwards.
+void hide_secret_arguments(int argc, char** argv);
 
 /// The pid in a file, removed at the end. Nothing at all for an empty path.
 class PidFile {

@@ -12,6 +12,7 @@
 
 #include "base/config/config.h"
 #include "base/config/config_remarks.h"
+#include "base/config/file_paths.h"
 #include "base/io/disk.h"
 #include "base/io/log.h"
 #include "base/random/secure_random.h"
@@ -70,7 +71,8 @@ Listener::Options listener_options(const Config& config) {
     options.bind = words(config.text("bind"));
     options.port = std::atoi(config.text("port").c_str());
     options.backlog = std::atoi(config.text("tcp-backlog").c_str());
-    options.unix_path = config.text("unixsocket");
+    options.unix_path = file_to_create(config, "unixsocket");
+    options.unix_group = config.text("unixsocketgroup");
     options.unix_permissions =
         static_cast<unsigned>(std::strtoul(config.text("unixsocketperm").c_str(), nullptr, 8));
     options.may_be_none = config.text("tls-port") != "0";
@@ -119,8 +121,14 @@ Result<Listener::Options> bus_options(const Config& config) {
 
 }  // namespace
 
-Server::Server(Config& config)
-    : config_(config), service_manager_(config.text("supervised")), context_(1), signals_(context_), doors_timer_(context_.get_executor()), tls_contexts_(config) {}
+Server::Server(Config& config, Disk& disk)
+    : config_(config),
+      disk_(disk),
+      service_manager_(config),
+      context_(1),
+      signals_(context_),
+      doors_timer_(context_.get_executor()),
+      tls_contexts_(config) {}
 
 Server::~Server() = default;
 
@@ -129,14 +137,12 @@ Result<void> Server::open() {
                config_.live.io_threads.load(),
                config_.file_path().empty() ? "without a file" : config_.file_path());
     for (const std::string& remark : config_remarks(config_)) log_warning("{}", remark);
-    std::signal(SIGPIPE, SIG_IGN);
-    for (const int signal : {SIGTERM, SIGINT, SIGHUP}) signals_.add(signal);
-    await_signal();  // run() hears of it: files and sockets that are taken until then are given back
+    // run() hears of a signal, so the files and sockets that are taken until then are given back.
+    if (auto started = signals_.start([this](int signal) { on_signal(signal); }); !started) return started;
     const size_t max_open_tables = fit_open_files();
-    if (auto prepared = prepare_data_directory(config_.text("dir")); !prepared) return prepared;
     node_ = std::make_unique<Node>(
-        config_, Node::Environment{posix_disk(), system_clock(), secure_random_seed(),
-                                   [this] { request_stop(); }, allocator_use, [this] { leave(); }, max_open_tables});
+        config_, Node::Environment{disk_, system_clock(), secure_random_seed(), [this] { request_stop(); },
+                                   allocator_use, [this] { leave(); }, max_open_tables});
     if (auto opened = node_->open(); !opened) return opened;
     log_notice("Data directory {}", config_.text("dir"));
     for (const std::string& warning : protect_secret_files(config_)) log_warning("{}", warning);
@@ -163,7 +169,7 @@ Result<void> Server::open() {
     } else {
         log_notice("Clients are served once the data is loaded and other nodes of the cluster have answered");
     }
-    pid_file_ = std::make_unique<PidFile>(config_.text("pidfile"));
+    pid_file_ = std::make_unique<PidFile>(file_to_create(config_, "pidfile"));
     disk_pool_ = std::make_unique<DiskPool>(disk_threads_for(config_.live.io_threads.load()));
     if (auto opened = open_bus(); !opened) return opened;
     if (auto opened = open_http(); !opened) return opened;
@@ -394,18 +400,10 @@ void Server::on_loaded(const Result<void>& loaded) {
     }
 }
 
-void Server::await_signal() {
-    signals_.async_wait([this](const IoError& error, int signal) {
-        if (error) return;
-        if (signal == SIGHUP) {
-            reopen_log();
-            await_signal();
-            return;
-        }
-        log_notice("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
-        node_->shut_down_by_signal(signal == SIGTERM ? "shutdown-on-sigterm" : "shutdown-on-sigint");
-        await_signal();
-    });
+void Server::on_signal(int signal) {
+    if (signal == SIGHUP) return reopen_log();
+    log_notice("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
+    node_->shut_down_by_signal(signal == SIGTERM ? "shutdown-on-sigterm" : "shutdown-on-sigint");
 }
 
 void Server::request_stop() {
@@ -468,8 +466,7 @@ void Server::leave() {
 
 int Server::stop() {
     service_manager_.tell("STOPPING=1");
-    // A second signal finds the default action and ends the process at once.
-    signals_.clear();
+    let_interrupt_end_process();
     listener_->close();
     tls_listener_->close();
     cluster_listener_->close();

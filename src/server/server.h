@@ -23,6 +23,7 @@
 #include "base/result.h"
 #include "server/io/asio.h"
 #include "server/service_manager.h"
+#include "server/signals.h"
 #include "tls/tls_contexts.h"
 
 namespace torc {
@@ -31,6 +32,7 @@ class Background;
 class Config;
 class BusAdmission;
 class ControlLoop;
+class Disk;
 class DiskPool;
 class EventLoop;
 class ClusterFollower;
@@ -48,7 +50,8 @@ struct ClientState;
 
 class Server {
   public:
-    explicit Server(Config& config);
+    /// `disk` holds the data directory, and must outlive the server.
+    Server(Config& config, Disk& disk);
     ~Server();
 
     /// Takes the data directory and the sockets.
@@ -57,7 +60,7 @@ class Server {
     int run();
 
   private:
-    void await_signal();
+    void on_signal(int signal);
     void accept(int fd, std::unique_ptr<ClientState> state, std::unique_ptr<TlsChannel> tls);
     void greet(int fd, std::unique_ptr<ClientState> state);
     int64_t places_left() const;
@@ -80,9 +83,10 @@ class Server {
     void leave();
 
     Config& config_;
+    Disk& disk_;
     const ServiceManager service_manager_;
     asio::io_context context_;  // the main thread's
-    asio::signal_set signals_;
+    SignalReader signals_;
     LoopTimer doors_timer_;
     bool doors_open_ = false, is_loaded_ = false;
     std::unique_ptr<Node> node_;

@@ -2,16 +2,34 @@
 
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
+#include <string>
 
+#include "base/config/config.h"
 #include "base/io/log.h"
 #include "base/io/owned_fd.h"
 
 namespace torc {
+namespace {
+
+/// The children of a service inherit its NOTIFY_SOCKET. From version 248 on, systemd names the process that
+/// it means.
+bool is_child_of_another_service() {
+    const char* const meant = std::getenv("SYSTEMD_EXEC_PID");
+    return meant != nullptr && meant != std::to_string(::getpid());
+}
+
+}  // namespace
+
+ServiceManager::ServiceManager(const Config& config)
+    : is_told_(config.was_given("supervised")
+                   ? config.text("supervised") == "systemd" || config.text("supervised") == "auto"
+                   : !is_child_of_another_service()) {}
 
 const char* ServiceManager::socket_path() const {
     const char* const path = is_told_ ? std::getenv("NOTIFY_SOCKET") : nullptr;

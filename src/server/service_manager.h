@@ -6,11 +6,13 @@
 
 namespace torc {
 
-/// `supervised`: no, auto, systemd or upstart. Nothing happens unless somebody listens.
+class Config;
+
+/// Nothing happens unless somebody listens. If the configuration doesn't say `supervised`, a manager that has
+/// started this very process is told, because it would wait for ever otherwise.
 class ServiceManager {
   public:
-    explicit ServiceManager(std::string_view supervised)
-        : is_told_(supervised == "systemd" || supervised == "auto") {}
+    explicit ServiceManager(const Config& config);
 
     bool listens() const { return socket_path() != nullptr; }
     /// "READY=1", "STOPPING=1" or "STATUS=..."; several in as many lines.

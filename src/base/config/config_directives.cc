@@ -48,11 +48,17 @@ constexpr Choice kCertificateFields[] = {{"CN"}, {"URI"}, {"off"}};
 constexpr Choice kSyslogFacilities[] = {{"user"},   {"local0"}, {"local1"}, {"local2"}, {"local3"},
                                         {"local4"}, {"local5"}, {"local6"}, {"local7"}};
 constexpr Choice kOomScoreAdjust[] = {{"no"}, {"yes"}, {"relative"}, {"absolute"}};
-constexpr Choice kShutdownOptions[] = {{"default"}, {"save"}, {"nosave"}, {"now"}, {"force"}};
+constexpr Choice kShutdownOptions[] = {
+    {"default"}, {"save"}, {"nosave"}, {"now"}, {"force"}, {"safe", 0, false}, {"failover", 0, false}};
 constexpr Choice kRdbOnSave[] = {{"auto"}, {"yes"}, {"no"}};
 constexpr Choice kAclPubsub[] = {{"allchannels"}, {"resetchannels"}};
 constexpr Choice kSanitize[] = {{"no"}, {"yes"}, {"clients"}};
-constexpr Choice kDisklessLoad[] = {{"disabled"}, {"on-empty-db"}, {"swapdb"}, {"flushdb"}};
+constexpr Choice kDisklessLoad[] = {
+    {"disabled"}, {"on-empty-db"}, {"swapdb"}, {"flushdb"}, {"flush-before-load", 0, false}};
+constexpr Choice kLogFormats[] = {{"legacy"}, {"logfmt"}, {"json"}};
+constexpr Choice kLogTimestamps[] = {{"legacy"}, {"iso8601"}, {"milliseconds"}};
+constexpr Choice kVersionChecks[] = {{"strict"}, {"relaxed"}};
+constexpr Choice kConfigSaves[] = {{"sync"}, {"best-effort"}};
 constexpr Choice kPropagationErrors[] = {{"ignore"}, {"panic"}, {"panic-on-replicas"}};
 constexpr Choice kEndpointTypes[] = {{"ip", static_cast<int>(EndpointType::ip)},
                                      {"hostname", static_cast<int>(EndpointType::hostname)},
@@ -155,6 +161,7 @@ constexpr Directive kDirectives[] = {
     yes_no("protected-mode", "yes").live(&LiveSettings::protected_mode),
     text("unixsocket", "").fixed(),
     octal("unixsocketperm", "0", 0, 0777).fixed(),
+    text("unixsocketgroup", "").fixed(),
     integer("tcp-backlog", "511", 0, kMaxInt).fixed(),
     integer("timeout", "0", 0, kMaxInt).live(&LiveSettings::timeout_seconds),
     integer("tcp-keepalive", "300", 0, kMaxInt).live(&LiveSettings::tcp_keepalive_seconds),
@@ -202,7 +209,7 @@ constexpr Directive kDirectives[] = {
     integer("prefetch-batch-max-size", "16", 0, 128).no_effect().hide(),
     integer("watchdog-period", "0", 0, kMaxInt).no_effect().hide(),
     yes_no("use-exit-on-panic", "no").no_effect().hide(),
-    yes_no("lua-enable-deprecated-api", "no").fixed().no_effect().hide(),
+    yes_no("lua-enable-deprecated-api", "no").alias("lua-enable-insecure-api").fixed().no_effect().hide(),
     yes_no("lazyexpire-nested-arbitrary-keys", "yes").no_effect().hide(),
     memory("loading-process-events-interval-bytes", "524288", 1024, kMaxInt).no_effect().hide(),
     integer("rdb-key-save-delay", "0", kMinInt, kMaxInt).no_effect().hide(),
@@ -263,6 +270,7 @@ constexpr Directive kDirectives[] = {
     choice("acl-pubsub-default", "resetchannels", kAclPubsub),
     choice("sanitize-dump-payload", "no", kSanitize).no_effect(),
     // ---- Observability
+    text("availability-zone", ""),
     integer("slowlog-log-slower-than", "10000", -1, kMax).alias("commandlog-execution-slower-than").live(&LiveSettings::slowlog_log_slower_than_us),
     integer("slowlog-max-len", "128", 0, kMax).alias("commandlog-slow-execution-max-len").live(&LiveSettings::slowlog_max_len),
     integer("commandlog-request-larger-than", "1048576", -1, kMax),
@@ -297,8 +305,8 @@ constexpr Directive kDirectives[] = {
     yes_no("aof-disable-auto-gc", "no").no_effect(),
     yes_no("aof-rewrite-incremental-fsync", "yes").no_effect(),
     row(Kind::source, "replicaof", "").alias("slaveof").fixed(),
-    text("masterauth", "").secret(),
-    text("masteruser", "").secret(),
+    text("masterauth", "").alias("primaryauth").secret(),
+    text("masteruser", "").alias("primaryuser").secret(),
     yes_no("replica-serve-stale-data", "yes").alias("slave-serve-stale-data").live(&LiveSettings::replica_serves_stale),
     yes_no("replica-read-only", "yes").alias("slave-read-only").live(&LiveSettings::replica_read_only),
     yes_no("replica-ignore-maxmemory", "yes").alias("slave-ignore-maxmemory").no_effect(),
@@ -407,6 +415,38 @@ constexpr Directive kDirectives[] = {
     yes_no("gopher-enabled", "no").no_effect().hide(),
     integer("busy-reply-threshold", "5000", 0, kMax).alias("lua-time-limit").share(),
     memory("script-memory-limit", "1073741824", 1 << 20, kMax).fixed(),
+    // ---- Other directives of Valkey
+    integer("active-defrag-cycle-us", "500", 0, kMaxInt).no_effect().hide(),
+    text("cluster-announce-client-ipv4", "").no_effect().hide(),
+    text("cluster-announce-client-ipv6", "").no_effect().hide(),
+    integer("cluster-announce-client-tls-port", "0", 0, 65535).no_effect().hide(),
+    integer("cluster-blacklist-ttl", "60", 0, kMax).clip().no_effect().hide(),
+    choice("cluster-config-save-behavior", "sync", kConfigSaves).no_effect().hide(),
+    integer("cluster-databases", "1", 1, kMaxInt).fixed().no_effect().hide(),
+    integer("cluster-manual-failover-timeout", "5000", 1, kMaxInt).no_effect().hide(),
+    integer("cluster-message-gossip-perc", "10", 0, 100).no_effect().hide(),
+    integer("cluster-slot-migration-log-max-len", "1000", 0, kMax).no_effect().hide(),
+    text("debug-context", "").no_effect().hide(),
+    yes_no("dual-channel-replication-enabled", "no").no_effect().hide(),
+    yes_no("enable-debug-assert", "no").fixed().no_effect().hide(),
+    integer("events-per-io-thread", "2", 0, kMaxInt).no_effect().hide(),
+    yes_no("extended-redis-compatibility", "no").no_effect().hide(),
+    text("hash-seed", "").secret().fixed().no_effect().hide(),
+    yes_no("import-mode", "no").no_effect().hide(),
+    yes_no("io-threads-always-active", "no").no_effect().hide(),
+    choice("log-format", "legacy", kLogFormats).no_effect().hide(),
+    choice("log-timestamp-format", "legacy", kLogTimestamps).no_effect().hide(),
+    integer("min-io-threads-avoid-copy-reply", "7", 0, kMaxInt).no_effect().hide(),
+    integer("min-string-size-avoid-copy-reply", "16384", 0, kMaxInt).no_effect().hide(),
+    integer("min-string-size-avoid-copy-reply-threaded", "65536", 0, kMaxInt).no_effect().hide(),
+    yes_no("mptcp", "no").fixed().no_effect().hide(),
+    choice("rdb-version-check", "strict", kVersionChecks).no_effect().hide(),
+    words("rdma-bind", "").no_effect().hide(),
+    integer("rdma-completion-vector", "-1", -1, kMaxInt).fixed().no_effect().hide(),
+    integer("rdma-port", "0", 0, 65535).no_effect().hide(),
+    integer("rdma-rx-size", "1048576", 0, kMaxInt).fixed().no_effect().hide(),
+    yes_no("repl-mptcp", "no").fixed().no_effect().hide(),
+    text("slot-migration-max-failover-repl-bytes", "0").no_effect().hide(),
 };
 // clang-format on
 

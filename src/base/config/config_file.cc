@@ -8,9 +8,10 @@
 #include <cctype>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <iterator>
+#include <sstream>
 #include <utility>
 
 #include "base/config/directive.h"
@@ -37,16 +38,27 @@ std::optional<std::string_view> secret_directive_in(std::string_view line) {
 
 Result<void> read_into(const std::string& path, int depth, std::vector<ConfigLine>& lines);
 
+std::vector<std::string> paths_matching(const std::string& pattern) {
+    glob_t found{};
+    (void)::glob(pattern.c_str(), 0, nullptr, &found);
+    std::vector<std::string> paths(found.gl_pathv, found.gl_pathv + found.gl_pathc);
+    ::globfree(&found);
+    return paths;
+}
+
 Result<void> include(const ConfigLine& line, int depth, std::vector<ConfigLine>& lines) {
     if (line.words.size() != 2) return fail(config_error(line, "include needs one path"));
     if (depth >= kMaxIncludeDepth)
         return fail(config_error(line, "includes are nested too deeply; do the files include each other?"));
-    glob_t found{};
-    const int outcome = ::glob(line.words[1].c_str(), 0, nullptr, &found);
-    std::vector<std::string> paths(found.gl_pathv, found.gl_pathv + found.gl_pathc);
-    ::globfree(&found);
+    std::vector<std::string> paths = paths_matching(line.words[1]);
+    // Redis changes its working directory at the line `dir`.
+    const auto dir = std::find_if(lines.rbegin(), lines.rend(), [](const ConfigLine& earlier) {
+        return earlier.words.size() == 2 && ::strcasecmp(earlier.words[0].c_str(), "dir") == 0;
+    });
+    if (paths.empty() && dir != lines.rend())
+        paths = paths_matching(std::filesystem::path(dir->words[1]) / line.words[1]);
     const bool is_pattern = line.words[1].find_first_of("*?[") != std::string::npos;
-    if (outcome != 0 && !is_pattern)
+    if (paths.empty() && !is_pattern)
         return fail(config_error(line, "the included file can't be found; check the path"));
     for (const std::string& path : paths)
         if (auto read = read_into(path, depth + 1, lines); !read) return read;
@@ -84,6 +96,33 @@ Result<void> read_into(const std::string& path, int depth, std::vector<ConfigLin
         return fail(ErrorKind::not_found,
                     fmt::format("can't read the configuration file '{}': {}", path, std::strerror(errno)));
     return read_lines(bytes, path, depth, lines);
+}
+
+/// Passes over the arguments before the first directive.
+std::vector<ConfigLine> directives_in(const std::vector<std::string>& arguments) {
+    std::vector<ConfigLine> lines;
+    bool lacks_value = false;
+    for (size_t i = 0; i < arguments.size(); ++i) {
+        const std::string& argument = arguments[i];
+        if (argument.starts_with("--") && !lacks_value) {
+            ConfigLine& line = lines.emplace_back();
+            line.number = i + 1;
+            line.text = argument;
+            line.words = split_config_words(argument.substr(2)).value_or(std::vector<std::string>());
+            if (line.words.empty()) line.words = {argument.substr(2)};
+            lacks_value = line.words.size() == 1;
+            // `--save --port 1`: no save points.
+            const bool is_last = i + 1 == arguments.size() || arguments[i + 1].starts_with("--");
+            if (argument != "--save" || !is_last) continue;
+            line.words.emplace_back();
+            lacks_value = false;
+        } else if (!lines.empty()) {
+            lines.back().text += ' ' + quote_config_word(argument);
+            lines.back().words.push_back(argument);
+            lacks_value = false;
+        }
+    }
+    return lines;
 }
 
 }  // namespace
@@ -128,30 +167,10 @@ Result<std::vector<ConfigLine>> read_config_stream(std::istream& in, const std::
 }
 
 Result<std::vector<ConfigLine>> read_config_arguments(const std::vector<std::string>& arguments) {
-    std::vector<ConfigLine> lines;
-    bool lacks_value = false;
-    for (size_t i = 0; i < arguments.size(); ++i) {
-        const std::string& argument = arguments[i];
-        if (argument.starts_with("--") && !lacks_value) {
-            ConfigLine& line = lines.emplace_back();
-            line.text = argument;
-            line.words = split_config_words(argument.substr(2)).value_or(std::vector<std::string>());
-            if (line.words.empty()) line.words = {argument.substr(2)};
-            lacks_value = line.words.size() == 1;
-            // `--save --port 1`: no save points.
-            const bool is_last = i + 1 == arguments.size() || arguments[i + 1].starts_with("--");
-            if (argument != "--save" || !is_last) continue;
-            line.words.emplace_back();
-            lacks_value = false;
-        } else if (lines.empty()) {
-            return fail(ErrorKind::invalid,
-                        fmt::format("command line: '{}': expected --name value", argument));
-        } else {
-            lines.back().text += ' ' + quote_config_word(argument);
-            lines.back().words.push_back(argument);
-            lacks_value = false;
-        }
-    }
+    if (!arguments.empty() && !arguments[0].starts_with("--"))
+        return fail(ErrorKind::invalid,
+                    fmt::format("command line: '{}': expected --name value", arguments[0]));
+    std::vector<ConfigLine> lines = directives_in(arguments);
     std::vector<ConfigLine> all;
     for (ConfigLine& line : lines) {
         if (is_include(line)) {
@@ -161,6 +180,20 @@ Result<std::vector<ConfigLine>> read_config_arguments(const std::vector<std::str
         }
     }
     return all;
+}
+
+std::vector<std::string> without_secrets(std::vector<std::string> arguments) {
+    size_t end = arguments.size() - (!arguments.empty() && arguments.back() == "-" ? 1 : 0);
+    const std::vector<ConfigLine> lines = directives_in(arguments);
+    for (auto line = lines.rbegin(); line != lines.rend(); end = line++->number - 1) {
+        const auto name = secret_directive_in(line->text);
+        if (!name) continue;
+        std::string& first = arguments[line->number - 1];
+        if (first.size() > name->size() + 1) first = fmt::format("{} *", *name);
+        for (size_t i = line->number; i < end; ++i)
+            if (!arguments[i].empty()) arguments[i] = "*";
+    }
+    return arguments;
 }
 
 Error config_error(const ConfigLine& line, std::string_view problem) {

@@ -15,7 +15,7 @@ namespace torc {
 /// One directive as somebody wrote it, and where.
 struct ConfigLine {
     std::string source;  // the file's path; "" for the command line
-    size_t number = 0;   // of the line, from 1
+    size_t number = 0;   // of the line, or of the first argument, from 1
     std::string text;    // as written
     std::vector<std::string> words;
 };
@@ -27,7 +27,7 @@ std::optional<std::vector<std::string>> split_config_words(std::string_view line
 std::string quote_config_word(std::string_view word);
 
 /// All directives of a file, with those of the files it includes (`include path`, globs allowed, relative to
-/// the working directory) where they stand. Errors name file, line and text.
+/// the working directory, or else to an earlier `dir`) where they stand. Errors name file, line and text.
 Result<std::vector<ConfigLine>> read_config_file(const std::string& path);
 
 /// The same for text that comes from elsewhere; `source` is what errors name.
@@ -36,6 +36,9 @@ Result<std::vector<ConfigLine>> read_config_stream(std::istream& in, const std::
 /// The same for `--name value ... --name value ...`: each word that begins with "--" begins a directive, unless the one
 /// before it has no value yet. `"--name value"` may be one argument.
 Result<std::vector<ConfigLine>> read_config_arguments(const std::vector<std::string>& arguments);
+
+/// A server's arguments with "*" for each value of a secret directive. No argument gets longer.
+std::vector<std::string> without_secrets(std::vector<std::string> arguments);
 
 /// "torc.conf:12: 'maxmemory lots': " + problem
 Error config_error(const ConfigLine& line, std::string_view problem);

@@ -28,6 +28,11 @@ std::vector<std::string> config_remarks(const Config& config) {
                   "sloppy-quorum "
                   "decide how many copies a write needs"
                 : "min-replicas-to-write is NOT enforced until the first replica has connected");
+    if (config.text("save").empty() && !config.was_given("appendonly"))
+        remarks.emplace_back(
+            "save \"\" does not turn persistence off: unlike Redis, Torc keeps a log of all writes by "
+            "default. Set "
+            "appendonly no to keep data in memory only, or appendonly yes to silence this warning");
     if (config.live.cluster_client_port.load() != 0 && !config.live.cluster_enabled.load())
         remarks.emplace_back("cluster-client-port has no effect without cluster-enabled yes");
     if (config.text("notify-keyspace-events").contains('a'))

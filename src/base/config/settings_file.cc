@@ -21,7 +21,7 @@ constexpr mode_t kUsualMode = 0644, kOwnerMode = 0600;
 
 Result<void> replace_settings_file(const std::string& path, std::string_view bytes, bool has_secrets) {
     Disk& disk = posix_disk();
-    const std::string draft = path + ".tmp";
+    const std::string draft = path + ".torc-tmp";
     const auto give_up = [&](const Error& error) {
         ::unlink(draft.c_str());
         return fail(error);

@@ -219,6 +219,10 @@ std::optional<std::string> AccessSelector::apply(std::string_view rule) {
         return fail_with(kSyntax);
     if (is("allkeys")) return add_key("~*");
     if (is("allchannels")) return add_channel("*");
+    // Valkey's rules for databases. It writes the first into every line.
+    if (is("alldbs")) return std::nullopt;
+    if (is("resetdbs") || word_is(rule.substr(0, 3), "db="))
+        return fail_with("Torc can't restrict a user to some databases");
     if (is("allcommands")) return change_command("@all", true);
     if (is("nocommands")) return change_command("@all", false);
     if (is("resetkeys")) {

@@ -96,7 +96,8 @@ void hello(Call& call) {
     }
 
     ReplyWriter& reply = call.reply;
-    reply.map(7);
+    const std::string zone = call.node.config().text("availability-zone");
+    reply.map(zone.empty() ? 7 : 8);
     reply.bulk("server");
     reply.bulk(kServerName);
     reply.bulk("version");
@@ -111,6 +112,9 @@ void hello(Call& call) {
     reply.bulk(shown_primary(call.node, call.client.port_view) ? "replica" : "master");
     reply.bulk("modules");
     reply.array(0);
+    if (zone.empty()) return;
+    reply.bulk("availability_zone");
+    reply.bulk(zone);
 }
 
 void ping(Call& call) {

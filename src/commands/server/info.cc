@@ -7,6 +7,7 @@
 #include <cmath>
 
 #include "base/config/config.h"
+#include "base/config/config_file.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "commands/acl/user_table.h"
@@ -19,12 +20,12 @@
 #include "commands/families.h"
 #include "commands/followers.h"
 #include "commands/following.h"
+#include "commands/node_view.h"
 #include "commands/server/built_in_modules.h"
 #include "commands/server/info_doctor.h"
 #include "commands/server/info_keyspace.h"
 #include "commands/server/info_text.h"
 #include "commands/usage_view.h"
-#include "commands/node_view.h"
 
 namespace torc {
 namespace {
@@ -72,6 +73,8 @@ void server(const InfoSource& from, InfoText& out) {
     out.field("lru_clock", server.lru_clock);
     out.field("executable", server.executable);
     out.field("config_file", from.node.config().file_path());
+    if (const std::string zone = from.node.config().text("availability-zone"); !zone.empty())
+        out.field("availability_zone", quote_config_word(zone));
     out.field("io_threads_active", from.node.config().live.io_threads > 1);
     for (size_t i = 0; i < server.listeners.size(); ++i) {
         const auto& listener = server.listeners[i];

@@ -1,6 +1,7 @@
 #include "server/io/listener.h"
 
 #include <fmt/format.h>
+#include <grp.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -38,6 +39,16 @@ std::unexpected<Error> fail_listening(std::string_view where, std::string_view s
 bool is_missing_address(int error) {
     return error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == EPROTONOSUPPORT ||
            error == ESOCKTNOSUPPORT || error == EPFNOSUPPORT || error == ENOPROTOOPT;
+}
+
+Result<void> give_socket_to_group(const std::string& path, const std::string& name) {
+    const group* const found = ::getgrnam(name.c_str());
+    if (found != nullptr && ::chown(path.c_str(), static_cast<uid_t>(-1), found->gr_gid) == 0) return {};
+    const std::string why = found == nullptr ? "there is no such group" : std::strerror(errno);
+    ::unlink(path.c_str());
+    return fail(
+        ErrorKind::refused,
+        fmt::format("Could not give {} to the group {}: {}. Check `unixsocketgroup`", path, name, why));
 }
 
 }  // namespace
@@ -188,6 +199,8 @@ Result<void> Listener::open_unix(const Options& options) {
     if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
         return fail_listening(options.unix_path, "bind", errno, "Check the `unixsocket` directive");
     }
+    if (!options.unix_group.empty())
+        if (auto given = give_socket_to_group(options.unix_path, options.unix_group); !given) return given;
     if (options.unix_permissions != 0) ::chmod(options.unix_path.c_str(), options.unix_permissions);
     if (::listen(socket.get(), options.backlog) != 0) {
         return fail_listening(options.unix_path, "listen", errno, "Check the `unixsocket` directive");

@@ -33,6 +33,7 @@ class Listener {
         bool may_be_none = false;               // clients have another way in
         int backlog = 511;
         std::string unix_path;          // "": none
+        std::string unix_group;         // "": the process' own
         unsigned unix_permissions = 0;  // 0: as umask leaves it
     };
     /// A connected socket, non-blocking, and the facts about it. The receiver owns both.

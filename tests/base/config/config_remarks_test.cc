@@ -17,6 +17,14 @@ TEST(ConfigRemarks, NameWhatIsTakenOfRedis8AndDoneOtherwise) {
     EXPECT_THAT(config_remarks(config), ElementsAre(HasSubstr("never published")));
 }
 
+TEST(ConfigRemarks, WarnThatSaveAloneLeavesTheLogOn) {
+    Config config;
+    ASSERT_TRUE(config.load({"--save", ""}));
+    EXPECT_THAT(config_remarks(config), ElementsAre(HasSubstr("appendonly no")));
+    ASSERT_TRUE(config.load({"--appendonly", "yes"}));
+    EXPECT_THAT(config_remarks(config), ElementsAre());
+}
+
 TEST(ConfigRemarks, WarnOfADirectoryInPlaceOfTheFile) {
     Config config;
     ASSERT_TRUE(config.load({"/"}));

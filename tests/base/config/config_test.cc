@@ -477,7 +477,7 @@ TEST_F(ConfigFileTest, RewriteLeavesTheFileToWhoMayReadIt) {
     ASSERT_TRUE(config.set({{"requirepass", "secret"}}));
     ASSERT_TRUE(config.rewrite(""));
     EXPECT_EQ(std::filesystem::status(path).permissions(), std::filesystem::perms(0600));
-    EXPECT_FALSE(std::filesystem::exists(path + ".tmp"));
+    EXPECT_FALSE(std::filesystem::exists(path + ".torc-tmp"));
 }
 
 TEST_F(ConfigFileTest, RewriteTellsWhyItFailed) {

@@ -71,7 +71,7 @@ class Package(unittest.TestCase):
             server, configuration = prefix / "bin/torc-server", prefix / "etc/torc/torc.conf"
             for path in (server, configuration, prefix / "bin/torc", prefix / "etc/logrotate.d/torc"):
                 self.assertTrue(path.is_file(), path)
-            self.assertIn(f"ExecStart={server} {configuration}\n",
+            self.assertIn(f"ExecStart={server} {configuration} --supervised systemd\n",
                           (prefix / "lib/systemd/system/torc.service").read_text(encoding="utf-8"))
             configuration.write_bytes(b"port 7000\n")
             subprocess.run(install, check=True, stdout=subprocess.DEVNULL)

@@ -134,6 +134,7 @@ class Release(unittest.TestCase):
             "redis-server --protected-mode yes": "DENIED",
             "redis-server on.conf": "DENIED",
             "redis-server outer.conf": "DENIED",
+            "bash -c 'exec redis-server - <plain.conf'": "PONG",
             "bash -c 'exec redis-server - <on.conf'": "DENIED",
         }
         for command, answer in answers.items():
