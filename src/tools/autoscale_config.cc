@@ -7,92 +7,100 @@
 #include <map>
 
 #include "base/config/config_file.h"
+#include "tools/quantity_arguments.h"
 
 namespace torc {
 namespace {
 
 using Words = std::vector<std::string>;
-using Setter = std::function<bool(AutoscaleConfig&, const Words&)>;
+/// Gets the words of a line: the directive's name, and at least one value.
+using Setter = std::function<Result<void>(AutoscaleConfig&, const Words&)>;
 
-/// A whole number in its bounds.
-bool read_whole(const Words& words, int64_t min, int64_t max, const std::function<void(int64_t)>& set) {
-    if (words.size() != 1 || words[0].empty() || words[0].size() > 18 ||
-        !std::ranges::all_of(words[0], [](char letter) { return letter >= '0' && letter <= '9'; }))
-        return false;
-    const int64_t number = std::stoll(words[0]);
-    if (number < min || number > max) return false;
-    set(number);
-    return true;
+std::unexpected<Error> takes(const Words& line, std::string_view wanted) {
+    return fail(ErrorKind::invalid, fmt::format("{} takes {}", line[0], wanted));
 }
 
-Setter seconds(int64_t ScalingRules::* into) {
-    return [into](AutoscaleConfig& config, const Words& words) {
-        return read_whole(words, 0, 30 * 86400, [&](int64_t number) { config.rules.*into = number * 1000; });
+/// A number and its unit may be two words.
+std::string value_of(const Words& line) {
+    return fmt::format("{}", fmt::join(line.begin() + 1, line.end(), " "));
+}
+
+Setter duration(int64_t ScalingRules::* into) {
+    return [into](AutoscaleConfig& config, const Words& line) {
+        constexpr int64_t kLongestMs = int64_t{30} * 86'400'000;
+        return set_argument(config.rules.*into, duration_argument(line[0], value_of(line), 0, kLongestMs));
     };
 }
 
 Setter nodes(unsigned ScalingRules::* into) {
-    return [into](AutoscaleConfig& config, const Words& words) {
-        return read_whole(words, 1, 256,
-                          [&](int64_t number) { config.rules.*into = static_cast<unsigned>(number); });
+    return [into](AutoscaleConfig& config, const Words& line) {
+        return set_argument(config.rules.*into, count_argument(line[0], value_of(line), 1, 256));
     };
 }
 
-Setter threshold(double ScalingRules::* into, double whole, int64_t max) {
-    return [=](AutoscaleConfig& config, const Words& words) {
-        return read_whole(words, 0, max,
-                          [&](int64_t number) { config.rules.*into = static_cast<double>(number) / whole; });
+Setter percentage(double ScalingRules::* into, double max) {
+    return [into, max](AutoscaleConfig& config, const Words& line) {
+        return set_argument(config.rules.*into, percent_argument(line[0], value_of(line), max));
     };
 }
 
 Setter command(Words AutoscaleConfig::* into) {
-    return [into](AutoscaleConfig& config, const Words& words) {
-        config.*into = words;
-        return !words.empty() && !words[0].empty();
+    return [into](AutoscaleConfig& config, const Words& line) -> Result<void> {
+        if (line[1].empty()) return takes(line, "a program and its arguments");
+        config.*into = {line.begin() + 1, line.end()};
+        return {};
     };
 }
 
-bool set_shard(AutoscaleConfig& config, const Words& words) {
+Result<void> set_shard(AutoscaleConfig& config, const Words& line) {
     using enum ScalingRules::Shard;
     static const std::map<std::string, ScalingRules::Shard> kChoices = {
         {"auto", automatic}, {"yes", yes}, {"no", no}};
-    if (words.size() != 1 || !kChoices.contains(words[0])) return false;
-    config.rules.shard = kChoices.at(words[0]);
-    return true;
+    if (!kChoices.contains(value_of(line))) return takes(line, "auto, yes or no");
+    config.rules.shard = kChoices.at(line[1]);
+    return {};
 }
 
 const std::map<std::string, Setter>& directives() {
     static const std::map<std::string, Setter> kDirectives = {
         {"nodes",
-         [](AutoscaleConfig& config, const Words& words) {
-             config.nodes = words;
-             return !words.empty() &&
-                    std::ranges::all_of(words, [](const std::string& word) { return word.contains(':'); });
+         [](AutoscaleConfig& config, const Words& line) -> Result<void> {
+             config.nodes = {line.begin() + 1, line.end()};
+             if (std::ranges::all_of(config.nodes,
+                                     [](const std::string& word) { return word.contains(':'); }))
+                 return {};
+             return takes(line, "HOST:PORT ...");
          }},
         {"user",
-         [](AutoscaleConfig& config, const Words& words) {
-             if (words.size() == 1) config.user = words[0];
-             return words.size() == 1;
+         [](AutoscaleConfig& config, const Words& line) -> Result<void> {
+             if (line.size() != 2) return takes(line, "one name");
+             config.user = line[1];
+             return {};
          }},
         {"start-command", command(&AutoscaleConfig::start_command)},
         {"stop-command", command(&AutoscaleConfig::stop_command)},
-        {"grow-load", threshold(&ScalingRules::load, 1, 1'000'000'000)},
-        {"grow-memory", threshold(&ScalingRules::memory, 100, 100)},
-        {"grow-disk", threshold(&ScalingRules::disk, 100, 100)},
-        {"shrink-below", threshold(&ScalingRules::calm, 100, 90)},
+        {"grow-load",
+         [](AutoscaleConfig& config, const Words& line) {
+             return set_argument(config.rules.load,
+                                 count_argument(line[0], value_of(line), 0, 1'000'000'000));
+         }},
+        {"grow-memory", percentage(&ScalingRules::memory, 100)},
+        {"grow-disk", percentage(&ScalingRules::disk, 100)},
+        {"shrink-below", percentage(&ScalingRules::calm, 90)},
         {"shard", set_shard},
         {"min-nodes", nodes(&ScalingRules::min_nodes)},
         {"max-nodes", nodes(&ScalingRules::max_nodes)},
         {"least-nodes", nodes(&ScalingRules::min_nodes)},  // alias of min-nodes
         {"most-nodes", nodes(&ScalingRules::max_nodes)},   // alias of max-nodes
-        {"grow-after", seconds(&ScalingRules::grow_after_ms)},
-        {"shrink-after", seconds(&ScalingRules::shrink_after_ms)},
-        {"appear-within", seconds(&ScalingRules::appear_within_ms)},
-        {"backup-within", seconds(&ScalingRules::backup_within_ms)},
-        {"retry-after", seconds(&ScalingRules::retry_after_ms)},
+        {"grow-after", duration(&ScalingRules::grow_after_ms)},
+        {"shrink-after", duration(&ScalingRules::shrink_after_ms)},
+        {"appear-within", duration(&ScalingRules::appear_within_ms)},
+        {"backup-within", duration(&ScalingRules::backup_within_ms)},
+        {"retry-after", duration(&ScalingRules::retry_after_ms)},
         {"interval",
-         [](AutoscaleConfig& config, const Words& words) {
-             return read_whole(words, 1, 60, [&](int64_t number) { config.interval_ms = number * 1000; });
+         [](AutoscaleConfig& config, const Words& line) {
+             return set_argument(config.interval_ms,
+                                 duration_argument(line[0], value_of(line), 1000, 60'000));
          }},
     };
     return kDirectives;
@@ -117,8 +125,9 @@ Result<AutoscaleConfig> read_autoscale_config(const std::string& path) {
     for (const ConfigLine& line : *lines) {
         const auto directive = directives().find(line.words[0]);
         if (directive == directives().end()) return fail(config_error(line, "there's no such directive"));
-        if (!directive->second(config, {line.words.begin() + 1, line.words.end()}))
-            return fail(config_error(line, "invalid value"));
+        if (line.words.size() < 2) return fail(config_error(line, "invalid value: it is missing"));
+        if (const auto set = directive->second(config, line.words); !set)
+            return fail(config_error(line, "invalid value: " + set.error().message));
     }
     if (const std::string missing = what_is_missing(config); !missing.empty())
         return fail(ErrorKind::invalid, fmt::format("{}: {}", path, missing));

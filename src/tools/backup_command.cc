@@ -15,13 +15,13 @@
 #include <optional>
 #include <thread>
 
-#include "base/config/directive_value.h"
 #include "cluster/wire/node_id.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_writer.h"
 #include "tools/backup/moments.h"
 #include "tools/command.h"
 #include "tools/progress_bar.h"
+#include "tools/quantity_arguments.h"
 #include "tools/server_options.h"
 #include "tools/stop_signal.h"
 
@@ -42,11 +42,9 @@ struct Options {
 /// A unit is required: "--keep 7" must not delete all but the last seven seconds.
 CommandLine::Setter duration_option(std::string name, std::optional<int64_t>& into_ms) {
     return [name = std::move(name), &into_ms](const std::string& value) -> Result<void> {
-        int64_t seconds = 0;
-        if (!parse_duration(value, seconds) || seconds == 0 || value.back() <= '9')
-            return usage_error(name + " takes a time with a unit, such as 30s, 10m, 12h or 7d");
-        into_ms = seconds * 1000;
-        return {};
+        constexpr int64_t kCenturyMs = int64_t{36'500} * 86'400'000;
+        return set_argument(into_ms,
+                            duration_argument(name, value, 1000, kCenturyMs, {.defaults_to_seconds = false}));
     };
 }
 
@@ -80,11 +78,7 @@ Result<void> parse_options(const std::vector<std::string>& arguments, Options& o
     line.option("--every", duration_option("--every", options.every_ms));
     line.option("--keep", duration_option("--keep", options.keep_ms));
     line.option("--rate", [&options](const std::string& value) -> Result<void> {
-        int64_t bytes = 0;
-        if (!parse_memory(value, bytes))
-            return usage_error("--rate takes bytes per second, such as 50mb, or 0");
-        options.bytes_per_second = bytes;
-        return {};
+        return set_argument(options.bytes_per_second, size_argument("--rate", value, 0));
     });
     options.server.add_to(line);
     const auto operand = parse_operand(line, arguments);

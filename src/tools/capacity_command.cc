@@ -7,11 +7,11 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "base/config/directive_value.h"
 #include "base/types.h"
 #include "tools/command.h"
 #include "tools/data_sample.h"
 #include "tools/imagined_data.h"
+#include "tools/quantity_arguments.h"
 #include "tools/scaling/cluster_size.h"
 #include "tools/server_options.h"
 #include "tools/trial_server.h"
@@ -36,52 +36,20 @@ std::string usual_server() {
     return ::access(beside.c_str(), X_OK) == 0 ? beside : "torc-server";
 }
 
-Result<void> set_number(const std::string& name, const std::string& text, double& into, double min,
-                        double max) {
-    char* end = nullptr;
-    const double value = std::strtod(text.c_str(), &end);
-    if (text.empty() || *end != '\0' || !(value >= min && value <= max))
-        return fail(ErrorKind::invalid,
-                    fmt::format("{} {}: a number from {} to {} is needed", name, text, min, max));
-    into = value;
-    return {};
-}
-
-Result<void> set_size(const std::string& name, const std::string& text, double& into) {
-    int64_t bytes = 0;
-    if (!parse_memory(text, bytes) || bytes <= 0)
-        return fail(ErrorKind::invalid, fmt::format("{} {}: a size such as 16gb is needed", name, text));
-    into = static_cast<double>(bytes);
-    return {};
-}
-
 Result<void> set_option(CapacityOptions& options, const std::string& name, const std::string& value) {
     constexpr double kMaxRate = 1e12;
     Demand& demand = options.demand;
-    if (name == "--reads") return set_number(name, value, demand.reads, 0, kMaxRate);
-    if (name == "--writes") return set_number(name, value, demand.writes, 0, kMaxRate);
-    if (name == "--node-rate") return set_number(name, value, demand.node_rate, 1, kMaxRate);
-    if (name == "--io-threads") return set_number(name, value, demand.io_threads, 1, 64);
-    if (name == "--node-memory") return set_size(name, value, demand.node_memory);
-    if (name == "--node-disk") return set_size(name, value, demand.node_disk);
-    double number = 0;
-    if (name == "--growth" || name == "--in-memory") {
-        const auto set = set_number(name, value, number, 0, name == "--growth" ? 1e6 : 100);
-        (name == "--growth" ? demand.growth : demand.in_memory) = number / 100;
-        return set;
-    }
-    if (name == "--hot-slot") {
-        const auto set = set_number(name, value, number, 0, 100);
-        demand.hot_slot = number / 100;
-        return set;
-    }
-    if (name == "--replicas") {
-        const auto set = set_number(name, value, number, 1, 7);
-        demand.replicas = static_cast<unsigned>(number);
-        return set && number != std::floor(number)
-                   ? fail(ErrorKind::invalid, "--replicas: a whole number is needed")
-                   : set;
-    }
+    if (name == "--reads") return set_argument(demand.reads, number_argument(name, value, 0, kMaxRate));
+    if (name == "--writes") return set_argument(demand.writes, number_argument(name, value, 0, kMaxRate));
+    if (name == "--node-rate")
+        return set_argument(demand.node_rate, number_argument(name, value, 1, kMaxRate));
+    if (name == "--io-threads") return set_argument(demand.io_threads, number_argument(name, value, 1, 64));
+    if (name == "--node-memory") return set_argument(demand.node_memory, size_argument(name, value, 1));
+    if (name == "--node-disk") return set_argument(demand.node_disk, size_argument(name, value, 1));
+    if (name == "--growth") return set_argument(demand.growth, percent_argument(name, value, 1e6));
+    if (name == "--in-memory") return set_argument(demand.in_memory, percent_argument(name, value, 100));
+    if (name == "--hot-slot") return set_argument(demand.hot_slot, percent_argument(name, value, 100));
+    if (name == "--replicas") return set_argument(demand.replicas, count_argument(name, value, 1, 7));
     const auto keys = parse_imagined(value);
     if (!keys) return fail(keys.error());
     options.imagined.push_back(*keys);

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 
-#include "base/text/ascii.h"
 #include "base/time.h"
 #include "tools/backup/moments.h"
 #include "tools/command.h"
 #include "tools/history_source.h"
 #include "tools/progress_bar.h"
+#include "tools/quantity_arguments.h"
 #include "tools/restore/deletion_list.h"
 #include "tools/restore/moment.h"
 
@@ -17,15 +17,14 @@ namespace {
 
 void add_query_options(CommandLine& line, DeletionQuery& query) {
     line.option("--since", [&query](const std::string& text) -> Result<void> {
-        const auto moment = parse_moment(text, system_clock().wall_ms());
+        const bool is_age = parse_duration_ms(text, {.capital_m_is_minutes = true}).has_value();
+        const auto moment = parse_moment(is_age ? text + " ago" : text, system_clock().wall_ms());
         if (!moment) return fail(moment.error());
         query.since_ms = ms_of_lsn(*moment);
         return {};
     });
     line.option("--min-keys", [&query](const std::string& text) -> Result<void> {
-        query.min_keys = parse_digits(text).value_or(0);
-        if (query.min_keys != 0) return {};
-        return usage_error("--min-keys takes a number from 1 on");
+        return set_argument(query.min_keys, count_argument("--min-keys", text, 1));
     });
 }
 

@@ -10,8 +10,8 @@
 #include <set>
 
 #include "health/diagnosis.h"
-#include "resp/number.h"
 #include "tools/command.h"
+#include "tools/quantity_arguments.h"
 #include "tools/server_options.h"
 
 namespace torc {
@@ -20,7 +20,7 @@ namespace {
 struct DoctorOptions {
     ServerAddress address;
     std::string user;
-    std::chrono::seconds timeout{3};
+    std::chrono::milliseconds timeout{3000};
     std::set<HealthCheck> ignored;
     bool is_strict = false, json = false;
 };
@@ -33,10 +33,7 @@ Result<DoctorOptions> parse_doctor_options(const std::vector<std::string>& argum
     line.flag("--strict", options.is_strict);
     line.flag("--json", options.json);
     line.option("--timeout", [&](const std::string& value) -> Result<void> {
-        const int64_t seconds = parse_integer(value).value_or(0);
-        if (seconds < 1 || seconds > 3600) return usage_error("--timeout takes 1 to 3600 seconds");
-        options.timeout = std::chrono::seconds(seconds);
-        return {};
+        return set_argument(options.timeout, duration_argument("--timeout", value, 1, 3'600'000));
     });
     line.option("--ignore", [&](const std::string& value) -> Result<void> {
         const auto* const name = std::ranges::find(kHealthCheckNames, value);

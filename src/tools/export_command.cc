@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <string>
@@ -218,7 +219,10 @@ Result<void> fetch(const ExportOptions& options, RdbDraft& draft) {
 }
 
 Result<int> export_file(const ExportOptions& options) {
-    RdbDraft draft(posix_disk(), options.path + ".part");
+    // The finished file would take the place of a device or a pipe.
+    if (std::error_code ignored; std::filesystem::is_other(options.path, ignored))
+        return fail(ErrorKind::invalid, fmt::format("{} is not a regular file", options.path));
+    RdbDraft draft(posix_disk(), options.path + ".torc-part");
     if (const auto begun = draft.begin(options.path, Readers::owner); !begun) return fail(begun.error());
     if (const auto fetched = fetch(options, draft); !fetched) return fail(fetched.error());
     const auto found = look_at(draft.path(), nullptr, FieldExpiry::keep);

@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
+
+#include "tools/quantity_arguments.h"
 
 namespace torc {
 namespace {
@@ -17,20 +18,16 @@ constexpr std::string_view kExpected =
     "string, hash, "
     "list, set, zset or stream";
 
-bool read_number(std::string_view text, uint64_t max, uint64_t& into) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), into);
-    return error == std::errc() && end == text.data() + text.size() && into <= max;
-}
-
-bool set_figure(ImaginedKeys& keys, std::string_view name, std::string_view value) {
-    uint64_t expires = 0;
-    if (name == "key") return read_number(value, kLongest, keys.key) && keys.key != 0;
-    if (name == "value") return read_number(value, kLongest, keys.value);
-    if (name == "field") return read_number(value, kLongest, keys.field) && keys.field != 0;
-    if (name == "elements") return read_number(value, kMaxElements, keys.elements) && keys.elements != 0;
-    if (name != "expires" || !read_number(value, 1, expires)) return false;
-    keys.expires = expires == 1;
-    return true;
+Result<void> set_figure(ImaginedKeys& keys, std::string_view figure) {
+    const size_t equals = figure.find('=');
+    if (equals == std::string_view::npos) return fail(ErrorKind::invalid, std::string(kExpected));
+    const std::string_view name = figure.substr(0, equals), value = figure.substr(equals + 1);
+    if (name == "key") return set_argument(keys.key, size_argument(name, value, 1, kLongest));
+    if (name == "value") return set_argument(keys.value, size_argument(name, value, 0, kLongest));
+    if (name == "field") return set_argument(keys.field, size_argument(name, value, 1, kLongest));
+    if (name == "elements") return set_argument(keys.elements, count_argument(name, value, 1, kMaxElements));
+    if (name == "expires") return set_argument(keys.expires, count_argument(name, value, 0, 1));
+    return fail(ErrorKind::invalid, std::string(kExpected));
 }
 
 /// Returns a text that is unique for `number`, if it is long enough for that.
@@ -71,22 +68,23 @@ Result<void> make(CommandPipe& pipe, const ImaginedKeys& keys, const std::string
 }  // namespace
 
 Result<ImaginedKeys> parse_imagined(std::string_view text) {
-    const auto wrong = fail(ErrorKind::invalid, fmt::format("'{}' is invalid: {}", text, kExpected));
+    const auto wrong = [whole = text](std::string_view why) {
+        return fail(ErrorKind::invalid, fmt::format("'{}' is invalid: {}", whole, why));
+    };
     ImaginedKeys keys;
     const size_t colon = text.find(':');
-    if (colon == std::string_view::npos || !read_number(text.substr(0, colon), uint64_t{1} << 50, keys.count))
-        return wrong;
+    if (colon == std::string_view::npos) return wrong(kExpected);
+    const auto count = count_argument("COUNT", text.substr(0, colon), 0, uint64_t{1} << 50);
+    if (!count) return wrong(count.error().message);
+    keys.count = *count;
     text.remove_prefix(colon + 1);
     keys.type = text.substr(0, text.find(':'));
     constexpr std::string_view kTypes[] = {"string", "hash", "list", "set", "zset", "stream"};
-    if (std::ranges::find(kTypes, keys.type) == std::end(kTypes)) return wrong;
+    if (std::ranges::find(kTypes, keys.type) == std::end(kTypes)) return wrong(kExpected);
     text.remove_prefix(std::min(text.size(), keys.type.size() + 1));
     while (!text.empty()) {
         const std::string_view figure = text.substr(0, text.find(','));
-        const size_t equals = figure.find('=');
-        if (equals == std::string_view::npos ||
-            !set_figure(keys, figure.substr(0, equals), figure.substr(equals + 1)))
-            return wrong;
+        if (const auto set = set_figure(keys, figure); !set) return wrong(set.error().message);
         text.remove_prefix(std::min(text.size(), figure.size() + 1));
     }
     return keys;

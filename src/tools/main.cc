@@ -5,12 +5,14 @@
 #include <system_error>
 #include <vector>
 
+#include "base/io/file_owner.h"
 #include "base/version.h"
 #include "tools/command.h"
 
 namespace {
 
-constexpr const char* kHelp = R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
+constexpr const char* kHelp =
+    R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
 diagnoses, backs up and restores running servers, and sizes, scales and verifies clusters.
 
   torc doctor [HOST:PORT] [--user NAME] [--strict] [--ignore CHECK]... [--timeout 3] [--json]
@@ -62,6 +64,8 @@ diagnoses, backs up and restores running servers, and sizes, scales and verifies
   torc --help              print this text
   torc --version           print the version
 
+Sizes: 512mb, 1.5gb, 4Gi. Counts: 100k, 2m. Durations: 5s, 1h30m, 1w.
+
 Exit codes: 0 success; 1 the directory is damaged, some data was left out, or doctor or verify found a fault;
 2 the command failed.
 )";
@@ -77,6 +81,8 @@ int main(int argc, char** argv) try {
         fmt::print("{}", kHelp);
         return 0;
     }
+    torc::give_new_files_to_folder_owners(
+        [](const std::string& warning) { fmt::print(stderr, "torc: {}\n", warning); });
     if (command == "autoscale") return torc::run_autoscale(arguments);
     if (command == "backup") return torc::run_backup(arguments);
     if (command == "capacity") return torc::run_capacity(arguments);

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "base/config/directive_value.h"
 #include "base/io/log.h"
 #include "base/memory/machine_limits.h"
 #include "base/text/ascii.h"
@@ -15,6 +14,7 @@
 #include "tools/command.h"
 #include "tools/history_source.h"
 #include "tools/progress_bar.h"
+#include "tools/quantity_arguments.h"
 #include "tools/restore/file_restore.h"
 #include "tools/restore/moment.h"
 #include "tools/restore/server_restore.h"
@@ -79,11 +79,7 @@ void RestoreCommand::add_options(CommandLine& line) {
     line.flag("--skip-damaged", skips_damaged_);
     line.option("--memory", [this](const std::string& text) -> Result<void> {
         constexpr int64_t kMinBytes = 16 << 10;  // a smaller number lacks its unit
-        int64_t bytes = 0;
-        if (!parse_memory(text, bytes) || bytes < kMinBytes)
-            return usage_error("--memory takes a size, such as 256mb");
-        memory_bytes_ = static_cast<uint64_t>(bytes);
-        return {};
+        return set_argument(memory_bytes_, size_argument("--memory", text, kMinBytes));
     });
     line.option("--at", [this](const std::string& text) -> Result<void> {
         const auto moment = parse_moment(text, now_ms_);

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "base/random/secure_random.h"
-#include "base/text/ascii.h"
 #include "resp/reply_tree.h"
 #include "tools/command.h"
+#include "tools/quantity_arguments.h"
 #include "tools/server_options.h"
 #include "tools/stop_signal.h"
 #include "tools/verify_run.h"
@@ -23,11 +23,13 @@ struct VerifyOptions {
     bool json = false;
 };
 
-void add_count_option(CommandLine& line, const std::string& name, unsigned max, unsigned& into) {
-    line.option(name, [name, max, &into](const std::string& value) -> Result<void> {
-        into = parse_digits<unsigned>(value).value_or(0);
-        if (into >= 1 && into <= max) return {};
-        return fail(ErrorKind::invalid, fmt::format("{} takes a number from 1 to {}", name, max));
+/// A part of a second counts as a whole one.
+void add_seconds_option(CommandLine& line, const std::string& name, int64_t max_seconds, unsigned& into) {
+    line.option(name, [name, max_seconds, &into](const std::string& value) -> Result<void> {
+        const auto ms = duration_argument(name, value, 1000, max_seconds * 1000);
+        if (!ms) return fail(ms.error());
+        into = static_cast<unsigned>((*ms + 999) / 1000);
+        return {};
     });
 }
 
@@ -37,9 +39,11 @@ Result<VerifyOptions> parse_verify_options(const std::vector<std::string>& argum
     plan.prefix = "torc-verify:";
     ServerOptions server;
     CommandLine line = torc_command_line();
-    add_count_option(line, "--seconds", 10'000'000, plan.seconds);
-    add_count_option(line, "--clients", 64, plan.clients_per_node);
-    add_count_option(line, "--timeout", 3600, plan.timeout_seconds);
+    add_seconds_option(line, "--seconds", 10'000'000, plan.seconds);
+    line.option("--clients", [&plan](const std::string& value) {
+        return set_argument(plan.clients_per_node, count_argument("--clients", value, 1, 64));
+    });
+    add_seconds_option(line, "--timeout", 3600, plan.timeout_seconds);
     line.option("--prefix", plan.prefix);
     line.option("--user", plan.user);
     line.flag("--json", options.json);

@@ -56,6 +56,7 @@ torc_test(NAME process.tables LABELS process TIMEOUT 240 COMMAND ${tables_test} 
 torc_test(FULL NAME process.tables_all LABELS process TIMEOUT 600 ALSO asan tsan COMMAND ${tables_test})
 torc_test(FULL NAME process.table_files LABELS process TIMEOUT 600 ALSO asan COMMAND ${python} ${here}/storage/table_files_test.py ${server} ${tool})
 torc_test(NAME process.state_files LABELS process TIMEOUT 120 COMMAND ${python} ${here}/storage/state_files_test.py ${server} ${tool})
+torc_test(NAME process.own_files LABELS process TIMEOUT 120 COMMAND ${python} ${here}/storage/own_files_test.py ${server} ${tool})
 torc_test(NAME process.failed_reads LABELS process TIMEOUT 300 COMMAND ${python} ${here}/storage/failed_reads_test.py ${server} ${tool})
 torc_test(NAME process.lost_pages LABELS process TIMEOUT 400 COMMAND ${python} ${here}/storage/lost_pages_test.py ${server})
 torc_test(NAME process.consistent_values LABELS process TIMEOUT 240 COMMAND ${python} ${here}/storage/consistent_values_test.py ${server})
@@ -287,6 +288,7 @@ torc_test(FULL NAME process.helm LABELS process TIMEOUT 2400 COMMAND ${python} $
 # Each without its option for more: a few types, the shortest load.
 torc_test(FULL NAME process.capacity LABELS process TIMEOUT 600 COMMAND ${python} ${here}/operations/capacity_test.py ${server} ${tool} --quick)
 torc_test(NAME process.autoscale_config LABELS process TIMEOUT 60 COMMAND ${python} ${here}/operations/autoscale_config_test.py ${tool})
+torc_test(NAME process.tool_arguments LABELS process TIMEOUT 120 COMMAND ${python} ${here}/operations/tool_arguments_test.py ${server} ${tool})
 torc_test(FULL NAME process.scaling_sharding LABELS process TIMEOUT 900 COMMAND ${python} ${here}/operations/autoscale_sharding_test.py ${server} ${tool})
 torc_test(FULL NAME process.scaling LABELS process TIMEOUT 700 COMMAND ${python} ${here}/operations/scaling_test.py ${server} ${tool})
 

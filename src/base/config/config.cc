@@ -20,6 +20,7 @@
 #include "base/config/plain_text.h"
 #include "base/config/settings_file.h"
 #include "base/io/disk.h"
+#include "base/io/log.h"
 #include "base/memory/allocator.h"
 #include "base/text/glob.h"
 
@@ -52,6 +53,7 @@ struct Config::Impl {
     std::set<const Directive*> given;  // under values_mutex
     std::map<std::string, std::function<Result<void>()>, std::less<>> hooks;
     std::string file_path;
+    std::map<const Directive*, std::string> value_warnings;  // changed only by load()
     int64_t automatic_limit_bytes = 0;  // under values_mutex
 
     std::string value(const Directive& directive) const {
@@ -114,6 +116,7 @@ struct Config::Impl {
         }
         store(*directive, std::move(*accepted), live);
         note_given(*directive);
+        value_warnings[directive] = warning_about_value(*directive, words);
         return {};
     }
 };
@@ -161,6 +164,13 @@ std::string Config::text(std::string_view name) const {
 bool Config::was_given(std::string_view name) const {
     std::shared_lock lock(impl_->values_mutex);
     return impl_->given.contains(find_directive(name));
+}
+
+std::vector<std::string> Config::value_warnings() const {
+    std::vector<std::string> warnings;
+    for (const auto& [directive, warning] : impl_->value_warnings)
+        if (!warning.empty()) warnings.push_back(warning);
+    return warnings;
 }
 
 std::vector<std::pair<std::string, std::string>> Config::get(const std::vector<std::string>& patterns) const {
@@ -232,6 +242,9 @@ Result<void> Config::set(const std::vector<std::pair<std::string, std::string>>&
         return refuse(pairs[i].first, applied.error().message);
     }
     for (const Directive* directive : directives) impl_->note_given(*directive);
+    for (size_t i = 0; i < pairs.size(); ++i)
+        if (const auto warning = warning_about_value(*directives[i], {&pairs[i].second, 1}); !warning.empty())
+            log_warning("{}", warning);
     return {};
 }
 

@@ -99,6 +99,8 @@ class Config {
     std::string text(std::string_view name) const;
     /// The file, the command line or CONFIG SET has named the directive, even if with its default.
     bool was_given(std::string_view name) const;
+    /// Sentences about values that load() has accepted, but whose author may have meant something else.
+    std::vector<std::string> value_warnings() const;
     /// All pairs whose names match one of the glob patterns, each once, in the table's order. An alias counts
     /// as a name of its own.
     std::vector<std::pair<std::string, std::string>> get(const std::vector<std::string>& patterns) const;

@@ -13,7 +13,7 @@ std::vector<std::string> config_remarks(const Config& config) {
     for (const Directive& directive : all_directives())
         if (directive.is_without_effect && config.text(directive.name) != directive.default_text)
             idle.push_back(directive.name);
-    std::vector<std::string> remarks;
+    std::vector<std::string> remarks = config.value_warnings();
     // Redis starts on a directory too. Docker mounts one where the host's file is missing.
     if (std::error_code ignored; std::filesystem::is_directory(config.file_path(), ignored))
         remarks.push_back(

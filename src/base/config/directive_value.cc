@@ -16,6 +16,7 @@
 #include "base/config/key_policy.h"
 #include "base/memory/machine_limits.h"
 #include "base/text/ascii.h"
+#include "base/text/quantity.h"
 
 namespace torc {
 namespace {
@@ -89,9 +90,10 @@ Result<std::string> accept_memory(const Directive& directive, std::string_view w
 }
 
 Result<std::string> accept_duration(const Directive& directive, std::string_view word) {
-    int64_t seconds = 0;
-    if (!parse_duration(word, seconds)) return invalid("argument must be a time such as 90, 10m, 1h or 7d");
-    return in_bounds(directive, seconds);
+    constexpr int64_t kCenturyMs = int64_t{36'500} * 86'400'000;
+    const auto ms = parse_duration_ms(word, {.defaults_to_seconds = true, .capital_m_is_minutes = true});
+    if (!ms || *ms > kCenturyMs) return invalid("argument must be a time such as 90, 10m, 1h or 7d");
+    return in_bounds(directive, (*ms + 999) / 1000);
 }
 
 Result<std::string> accept_octal(const Directive& directive, const std::string& word) {
@@ -302,16 +304,11 @@ bool parse_memory(std::string_view text, int64_t& bytes) {
     return false;
 }
 
-bool parse_duration(std::string_view text, int64_t& seconds) {
-    constexpr int64_t kDay = 86'400, kLongest = kDay * 365 * 100;
-    constexpr std::pair<std::string_view, int64_t> kUnits[] = {{"", 1}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", kDay}};
-    const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-    int64_t value = 0;
-    if (std::from_chars(text.data(), text.data() + digits, value).ec != std::errc{}) return false;
-    for (const auto& [word, factor] : kUnits)
-        if (word_is(text.substr(digits), word))
-            return !__builtin_mul_overflow(value, factor, &seconds) && seconds <= kLongest;
-    return false;
+std::string warning_about_value(const Directive& directive, Words words) {
+    if (directive.kind != Kind::duration) return {};
+    const auto strict = parse_duration_ms(words[0], {.defaults_to_seconds = true});
+    if (strict) return {};
+    return fmt::format("{} reads M as minutes. {}", directive.name, strict.error().message);
 }
 
 bool takes_many_words(const Directive& directive) {

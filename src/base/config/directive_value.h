@@ -17,6 +17,10 @@ namespace torc {
 Result<std::string> accept_value(const Directive& directive, std::span<const std::string> words,
                                  std::string_view current, bool again);
 
+/// For words that accept_value() has accepted: a sentence for the log if their author may have meant
+/// something else, and otherwise "".
+std::string warning_about_value(const Directive& directive, std::span<const std::string> words);
+
 /// Does CONFIG SET split the value into words at spaces?
 bool takes_many_words(const Directive& directive);
 
@@ -25,7 +29,5 @@ void publish_value(const Directive& directive, std::string_view canonical, LiveS
 
 /// Bytes: digits and an optional unit, b k kb m mb g gb. False when the text is something else.
 bool parse_memory(std::string_view text, int64_t& bytes);
-/// Seconds: digits and an optional unit, s m h d. False when the text is something else, or above 100 years.
-bool parse_duration(std::string_view text, int64_t& seconds);
 
 }  // namespace torc

@@ -19,6 +19,7 @@
 #include <atomic>
 
 #include "base/io/disk.h"
+#include "base/io/file_owner.h"
 #include "base/io/log.h"
 
 namespace torc {
@@ -269,6 +270,7 @@ class PosixDisk : public Disk {
         const std::string name = path + "/LOCK";
         Descriptor fd(::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
         if (fd.get() < 0) return system_error(errno, "cannot open", name);
+        give_to_folder_owner(name);
         return lock(std::move(fd), LOCK_EX, path, name);
     }
 
@@ -316,11 +318,13 @@ class PosixDisk : public Disk {
                                                    std::string_view what, mode_t mode = 0644) {
         Descriptor fd(repeat_when_interrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, mode); }));
         if (fd.get() < 0) return system_error(errno, what, path);
+        if ((flags & O_CREAT) != 0) give_to_folder_owner(path);
         return std::make_unique<PosixFile>(std::move(fd), path);
     }
 
     static Result<void> make_one(const std::string& path) {
         if (::mkdir(path.c_str(), 0755) == 0) {
+            give_to_folder_owner(path);
             const size_t slash = path.rfind('/');
             const std::string parent =
                 slash == std::string::npos ? "." : path.substr(0, std::max<size_t>(slash, 1));

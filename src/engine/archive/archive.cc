@@ -10,6 +10,7 @@
 #include "base/hashing/hash.h"
 #include "base/io/log.h"
 #include "engine/format/loss_mark.h"
+#include "engine/format/own_files.h"
 #include "engine/format/segment_file.h"
 #include "engine/maintenance/backup.h"
 #include "engine/table/table_format.h"
@@ -28,6 +29,15 @@ uint64_t bytes_of_notes(const std::vector<ChainNote>& notes) {
 Result<uint64_t> size_of_archived(Disk& disk, const std::string& path) {
     const auto file = disk.open(path, false);
     return file ? (*file)->size() : fail(file.error());
+}
+
+bool is_archive_draft(const std::string& name) {
+    return name == fmt::format("{}.tmp", kChainsFileName) || name == fmt::format("{}.tmp", kArchiveBreakName);
+}
+
+/// An operator may have a folder named "archive" too. These are the entries that Torc makes in it.
+bool is_archive_entry(const std::string& name) {
+    return is_file_id(name) || name == kChainsFileName || name == kArchiveBreakName || is_archive_draft(name);
 }
 
 }  // namespace
@@ -55,10 +65,9 @@ Chain* Archive::growing_chain() {
 // ---- opening
 
 void Archive::open(bool has_gaps) {
-    if (!disk_.exists(path_)) return;
+    if (!disk_.exists(path_in(path_, kChainsFileName))) return drop_all();
     if (const auto loaded = load(); !loaded) {
-        if (loaded.error().kind != ErrorKind::not_found)
-            log_warning("The retained log is removed: {}", loaded.error().message);
+        log_warning("The retained log is removed: {}", loaded.error().message);
         return drop_all();
     }
     if (has_gaps) end_chain("the start has found records missing");
@@ -274,11 +283,13 @@ void Archive::drop_oldest_chain() {
 void Archive::drop_all() {
     history_.chains.clear();
     if (!disk_.exists(path_)) return;
+    const auto names = disk_.list(path_);
+    if (names && std::ranges::none_of(*names, is_archive_entry)) return;
     (void)disk_.remove(path_in(path_, kChainsFileName));
     (void)disk_.sync_directory(path_);
     remove_unnamed();
     (void)disk_.remove(path_in(path_, kArchiveBreakName));
-    (void)disk_.remove(path_);
+    if (names) (void)disk_.remove(path_);  // if it is a folder, and empty
 }
 
 Result<void> Archive::store() {
@@ -295,15 +306,18 @@ Result<void> Archive::store() {
 
 void Archive::remove_unnamed() {
     for (const std::string& name : disk_.list(path_).value_or(std::vector<std::string>())) {
-        if (name == kChainsFileName || name == kArchiveBreakName) continue;
         const std::string folder = path_in(path_, name);
+        if (is_archive_draft(name)) (void)disk_.remove(folder);
+        if (!is_file_id(name)) continue;
+        const auto files = disk_.list(folder);
+        if (!files) continue;
         const auto chain = std::ranges::find(history_.chains, folder, [this](const Chain& it) {
             return archive_folder(segments_.directory(), it.id);
         });
         const bool is_named = chain != history_.chains.end();
         const std::vector<ChainFile> named = is_named ? chain->files() : std::vector<ChainFile>();
-        for (const std::string& file : disk_.list(folder).value_or(std::vector<std::string>()))
-            if (!std::ranges::binary_search(named, file, {}, &ChainFile::name))
+        for (const std::string& file : *files)
+            if (is_log_or_table_file(file) && !std::ranges::binary_search(named, file, {}, &ChainFile::name))
                 (void)disk_.remove(path_in(folder, file));
         if (!is_named) (void)disk_.remove(folder);
     }

@@ -9,6 +9,7 @@
 
 #include "base/bytes/coding.h"
 #include "engine/check/directory_tables.h"
+#include "engine/format/own_files.h"
 #include "engine/format/segment_file.h"
 
 namespace torc {
@@ -118,7 +119,7 @@ Result<DirectoryFiles> read_directory(Disk& disk, const std::string& directory) 
         const auto id = hint_id_of(name);
         if (id && std::ranges::none_of(files.segments, [&](const auto& s) { return s.id == *id; }))
             files.leftovers.push_back(path_in(directory, name));
-        if (name.ends_with(".tmp") || gone_id_of(name)) files.leftovers.push_back(path_in(directory, name));
+        if (is_own_draft(name) || gone_id_of(name)) files.leftovers.push_back(path_in(directory, name));
     }
     if (auto found = find_tables(disk, *names, files); !found) return fail(found.error());
     return files;

@@ -14,6 +14,7 @@
 #include "base/random/rng.h"
 #include "engine/format/database_map.h"
 #include "engine/format/loss_mark.h"
+#include "engine/format/own_files.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
 #include "engine/log/recovery.h"
@@ -123,7 +124,7 @@ Result<void> SegmentSetWriter::load(const std::vector<std::string>& names) {
                            [&](const auto& listed) { return listed.id == id; });
     };
     for (const std::string& name : names) {
-        bool leftover = name.ends_with(".tmp");
+        bool leftover = is_own_draft(name);
         if (const auto id = segment_id_of(name)) {
             table_.set_next_id(*id + 1);
             if (!is_listed(*id)) {

@@ -12,6 +12,7 @@
 
 #include "base/crash_point.h"
 #include "engine/format/manifest.h"
+#include "engine/format/own_files.h"
 #include "engine/format/segment_file.h"
 #include "engine/log/segment_set_writer.h"
 #include "engine/table/table_format.h"
@@ -59,11 +60,22 @@ Result<void> seal_all(const SegmentSetWriter& segments, Log& log) {
     return {};
 }
 
-/// A backup on which a server has run may have folders in it.
+/// True for the names that backup_path() makes.
+bool is_backup_name(std::string_view name) {
+    constexpr size_t kDateDigits = 8, kTimeEnd = 15;
+    if (name.size() < kTimeEnd || name.size() == kTimeEnd + 1) return false;
+    for (size_t i = 0; i < name.size(); ++i)
+        if (i == kDateDigits || i == kTimeEnd ? name[i] != '-' : name[i] < '0' || name[i] > '9') return false;
+    return true;
+}
+
+/// A backup on which a server has run may have folders in it. The manifest goes last, so that
+/// is_backup_draft() still knows the folder after a crash.
 Result<void> remove_draft(Disk& disk, const std::string& draft) {
     if (!disk.exists(draft)) return {};
-    const auto names = disk.list(draft);
+    auto names = disk.list(draft);
     if (!names) return fail(names.error());
+    std::ranges::stable_partition(*names, [](const std::string& name) { return name != kManifestName; });
     for (const auto& name : *names) {
         const std::string path = path_in(draft, name);
         if (auto removed = disk.remove(path); !removed && !remove_draft(disk, path)) return removed;
@@ -71,12 +83,20 @@ Result<void> remove_draft(Disk& disk, const std::string& draft) {
     return disk.remove(draft);
 }
 
+/// Other programs name their folders by the time too, so the contents decide.
+bool is_backup_draft(Disk& disk, const std::string& parent, std::string_view name) {
+    if (!name.ends_with(".tmp") || !is_backup_name(name.substr(0, name.rfind('.')))) return false;
+    const std::string path = path_in(parent, name);
+    const auto files = disk.list(path);
+    return files && (std::ranges::all_of(*files, is_own_file) || load_manifest(disk, path));
+}
+
 /// Drafts of backups that died hold on to the space of segments that were compacted since.
 Result<void> remove_all_drafts(Disk& disk, const std::string& parent) {
     const auto names = disk.list(parent);
     if (!names) return fail(names.error());
     for (const auto& name : *names) {
-        if (!name.ends_with(".tmp")) continue;
+        if (!is_backup_draft(disk, parent, name)) continue;
         if (auto removed = remove_draft(disk, path_in(parent, name)); !removed) return removed;
     }
     return {};
@@ -124,15 +144,6 @@ Result<BackupReport> link_all(SegmentSetWriter& segments, const std::string& dra
     return report;
 }
 
-/// True for the names that backup_path() makes.
-bool is_backup_name(std::string_view name) {
-    constexpr size_t kDateDigits = 8, kTimeEnd = 15;
-    if (name.size() < kTimeEnd || name.size() == kTimeEnd + 1) return false;
-    for (size_t i = 0; i < name.size(); ++i)
-        if (i == kDateDigits || i == kTimeEnd ? name[i] != '-' : name[i] < '0' || name[i] > '9') return false;
-    return true;
-}
-
 }  // namespace
 
 Result<void> seal_log(SegmentSet& segments, Log& log) {
@@ -155,7 +166,10 @@ Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::strin
     const std::string parent = newest.substr(0, newest.rfind('/'));
     auto names = disk.list(parent);
     if (!names) return names;
-    std::erase_if(*names, [&](const auto& name) { return !is_backup_name(name) || path_in(parent, name) == newest; });
+    std::erase_if(*names, [&](const auto& name) {
+        const std::string path = path_in(parent, name);
+        return !is_backup_name(name) || path == newest || !load_manifest(disk, path);
+    });
     // By time, and then by the number behind it.
     std::ranges::sort(*names, {}, [](const std::string& name) { return std::tuple(name.substr(0, 15), name.size(), name); });
     std::vector<std::string> removed;

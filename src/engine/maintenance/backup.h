@@ -40,13 +40,14 @@ std::string backup_path(Disk& disk, const std::string& data_directory, int64_t w
 /// Writes everything the log has taken before the call. Blocking; only on the thread that calls
 /// Log::background_step(), because it closes and seals the active segment first. That thread must also be
 /// the one that merges, or a table could be newer than the last sealed segment. The parent directory is made
-/// when missing; drafts (*.tmp) that earlier backups left in it are removed: it's for backups only. `others`: files of
-/// the data directory that aren't the log's, and never change but as a whole; those that are there come along.
+/// when missing, and the drafts that earlier backups left in it are removed. `others`: files of the data
+/// directory that aren't the log's, and never change but as a whole; those that are there come along.
 Result<BackupReport> make_backup(SegmentSet& segments, Log& log, const std::string& target,
                                  std::span<const std::string_view> others = {});
 
-/// Removes the oldest backups beside `newest`, a path from backup_path(), until `keep` are left. `newest` itself
-/// stays, and so does a backup that a server or `torc check` is using. Returns the paths that it removed.
+/// Removes the oldest backups beside `newest`, a path from backup_path(), until `keep` are left. `newest`
+/// itself stays, and so does a backup that a server or `torc check` is using. A folder without a readable
+/// manifest is no backup. Returns the paths that it removed.
 Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::string& newest, size_t keep);
 
 /// Closes the active segment, and seals everything that the log has taken before the call. Thread rule: as for

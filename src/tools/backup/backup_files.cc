@@ -200,7 +200,8 @@ Result<uint64_t> remove_unused_files(Disk& disk, const std::string& directory, c
         if (!removed) return fail(removed.error());
         bytes += *removed;
     }
-    (void)disk.remove(path_in(directory, kPartialName));  // if it is empty
+    if (const std::string partial = path_in(directory, kPartialName); disk.list(partial))
+        (void)disk.remove(partial);  // if it is empty
     return bytes;
 }
 

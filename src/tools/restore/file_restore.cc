@@ -47,7 +47,7 @@ Result<RestoreReport> restore_into_file(PastKeys& keys, const FileRestore& resto
                                         const PastKeys::Progress& progress) {
     if (restore.is_dry_run)
         return write_past_keys(keys, restore, [](std::string_view) { return Result<void>(); }, progress);
-    RdbDraft draft(posix_disk(), restore.path + ".part");
+    RdbDraft draft(posix_disk(), restore.path + ".torc-part");
     if (auto begun = draft.begin(restore.path, Readers::owner); !begun) return fail(begun.error());
     auto report = write_past_keys(keys, restore, draft.sink(), progress);
     if (!report) return report;

@@ -128,12 +128,14 @@ TEST(SegmentSet, LeftoversAreRemoved) {
     ASSERT_TRUE(replace_file(f.disk, output,
                              encode_segment_header(50, directory_id, format::SegmentOrigin::compaction, 0)));
     ASSERT_TRUE(replace_file(f.disk, "data/0000000000000007.hint", "x"));
-    ASSERT_TRUE(replace_file(f.disk, "data/x.tmp", "x"));
+    ASSERT_TRUE(replace_file(f.disk, "data/save.rdb.tmp", "x"));
+    ASSERT_TRUE(replace_file(f.disk, "data/upload.tmp", "mine"));
     ASSERT_TRUE(replace_file(f.disk, "data/notes.txt", "mine"));
     ASSERT_TRUE(f.start());
     EXPECT_FALSE(f.disk.exists(output));
     EXPECT_FALSE(f.disk.exists("data/0000000000000007.hint"));
-    EXPECT_FALSE(f.disk.exists("data/x.tmp"));
+    EXPECT_FALSE(f.disk.exists("data/save.rdb.tmp"));
+    EXPECT_TRUE(f.disk.exists("data/upload.tmp"));
     EXPECT_TRUE(f.disk.exists("data/notes.txt"));
     EXPECT_EQ(f.contents(), (Contents{{"a", "1"}}));
     // Ids of removed files aren't used again.

@@ -52,6 +52,23 @@ TEST_F(Moments, AreLocalWithoutAZone) {
     EXPECT_EQ(ms("2026-04-01 02:00"), 31 * (24 * kHour));
 }
 
+TEST_F(Moments, TakeAnyNumericDateThatBeginsWithItsYear) {
+    for (const char* text : {"2026/03/01 14:02:00", "2026/3/1 14:02", "2026.03.01 2:02pm", "2026-3-1T14:02"})
+        EXPECT_EQ(ms(text), 13 * kHour + 2 * kMinute) << text;
+    EXPECT_EQ(ms("2026/03/01"), -kHour);
+}
+
+TEST_F(Moments, RefuseADateThatEndsWithItsYearAndSuggestItsReadings) {
+    for (const char* text : {"03/01/2026", "3.1.2026 14:02", "03-01-26"})
+        EXPECT_THAT(error(text), testing::EndsWith("write the date as 2026-01-03 or 2026-03-01")) << text;
+    EXPECT_THAT(error("12/31/2026 14:02"), testing::EndsWith("write the date as 2026-12-31"));
+}
+
+TEST_F(Moments, RefuseAnAgeThatMayMeanMonths) {
+    EXPECT_THAT(error("1M ago"), testing::HasSubstr("write 1m for minutes, or 30d for months"));
+    EXPECT_EQ(ms("1H30M AGO"), ms("90m ago"));
+}
+
 TEST_F(Moments, TakeWhatOtherProgramsPrint) {
     for (const char* text : {
              "01 Mar 2026 14:02:17.000",  // the server's log
@@ -134,7 +151,9 @@ TEST_F(Moments, RefuseEverythingElse) {
                              "lsn:",
                              "lsn:1x",
                              "lsn:99999999999999999999",
-                             "03/01/2026",
+                             "31/31/2026",
+                             "2026/02/30",
+                             "2026/03-01",
                              "12345"})
         EXPECT_THAT(error(text), testing::HasSubstr("is not a time")) << text;
     EXPECT_THAT(error("999999999 weeks ago"), testing::HasSubstr("out of range"));

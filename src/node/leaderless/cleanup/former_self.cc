@@ -9,6 +9,7 @@
 #include "cluster/paxos/node_identity.h"
 #include "engine/format/loss_mark.h"
 #include "engine/format/manifest.h"
+#include "engine/format/own_files.h"
 #include "engine/format/segment_file.h"
 #include "node/leaderless/cleanup/round_file.h"
 
@@ -19,10 +20,9 @@ constexpr std::string_view kFormerSelfPrefix = "replaced-";
 
 /// Users, functions, the members' addresses and the operator's own files stay.
 bool goes_with_identity(std::string_view name) {
-    return name.ends_with(".seg") || name.ends_with(".hint") || name.ends_with(".gone") ||
-           name.ends_with(".table") || name == kManifestName || name == kLossMarkName ||
+    return is_log_or_table_file(name) || name == kManifestName || name == kLossMarkName ||
            name == kRingFileName || name == kRoundFileName || name == "cluster-promises" ||
-           name == kOwnKeysMarkName || name.starts_with("cluster-redo-");
+           name == kOwnKeysMarkName || is_redo_file(name);
 }
 
 bool have_same_bytes(Disk& disk, const std::string& one, const std::string& other) {
@@ -70,7 +70,10 @@ std::string outdated_mark_path(const std::string& directory, NodeId id) {
 
 bool has_former_self(Disk& disk, const std::string& directory) {
     return std::ranges::any_of(disk.list(directory).value_or(std::vector<std::string>()),
-                               [](const std::string& name) { return name.starts_with(kFormerSelfPrefix); });
+                               [](const std::string& name) {
+                                   return name.starts_with(kFormerSelfPrefix) &&
+                                          parse_node_name(name.substr(kFormerSelfPrefix.size()));
+                               });
 }
 
 Result<void> set_former_self_aside(Disk& disk, const std::string& directory, NodeId replaces) {

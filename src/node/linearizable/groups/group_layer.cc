@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/format/loss_mark.h"
+#include "engine/format/segment_file.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/linearizable/groups/promise_keeper.h"
 
@@ -18,7 +19,7 @@ Result<void> sync_segments(Disk& disk, const std::string& directory) {
     const auto names = disk.list(directory);
     if (!names) return fail(names.error());
     for (const std::string& name : *names) {
-        if (!name.ends_with(".seg")) continue;
+        if (!segment_id_of(name)) continue;
         const auto file = disk.open(fmt::format("{}/{}", directory, name), false);
         if (!file) return fail(file.error());
         if (auto synced = (*file)->sync(); !synced) return synced;

@@ -1,4 +1,4 @@
-#include "tools/restore/time_zone.h"
+#include "base/text/time_zone.h"
 
 #include <fmt/format.h>
 #include <strings.h>
@@ -8,10 +8,9 @@
 #include <cstdlib>
 #include <ctime>
 #include <filesystem>
+#include <fstream>
 #include <set>
 #include <string>
-
-#include "base/io/disk.h"
 
 namespace torc {
 namespace {
@@ -54,8 +53,10 @@ bool is_known_zone(std::string_view zone) {
     const char* const folder = std::getenv("TZDIR");
     const std::filesystem::path zones = folder != nullptr && *folder != '\0' ? folder : "/usr/share/zoneinfo";
     std::error_code ignored;
-    return std::filesystem::is_regular_file(zones / zone, ignored) &&
-           read_file(posix_disk(), zones / zone).value_or("").starts_with("TZif");
+    if (!std::filesystem::is_regular_file(zones / zone, ignored)) return false;
+    std::string magic(4, '\0');
+    std::ifstream(zones / zone).read(magic.data(), std::ssize(magic));
+    return magic == "TZif";
 }
 
 std::set<int64_t> local_offsets_of_shown(int64_t shown_ms, const std::string& abbreviation) {
