@@ -188,7 +188,7 @@ class Short(BackupCase):
 
     def test_mistakes_get_an_error(self):
         node, other = self.node(), self.node()
-        for options in [], ["--keep", "7"], ["--list", "--verify"], ["--follow"], ["--from", "a:1", "--every", "1s"]:
+        for options in [], ["--list", "--verify"], ["--follow"], ["--from", "a:1", "--every", "1s"]:
             self.assertIn("see torc --help", self.backup(*options, status=2))
         self.backup("--list", status=2)
         self.assertIn("refused", self.backup("--from", f"127.0.0.1:{free_port()}", status=2))

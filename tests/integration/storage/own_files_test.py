@@ -90,6 +90,18 @@ class ForeignFiles(Case):
         node.start().wait_ready()
         self.assert_intact(node.directory, ["archive"])
 
+    def test_a_cluster_node_that_sets_its_data_aside(self):
+        node = self.node("--cluster-enabled", "yes")
+        foreign = ["video.seg", "users.table", "cluster-redo-notes"]
+        plant(node.directory, foreign)
+        name = node.start().wait_ready().id()
+        node.terminate()
+        plant(node.directory, [f"OUTDATED-{name}"])
+        node.start()
+        wait_for("the data has moved", lambda: os.path.exists(f"{node.directory}/replaced-{name}/cluster-node"))
+        self.assertTrue(os.path.exists(f"{node.directory}/replaced-{name}/MANIFEST"))
+        self.assert_intact(node.directory, foreign)
+
     def test_backup_export_and_restore(self):
         node = self.node().start().wait_ready()
         here = f"{node.host}:{node.port}"
