@@ -74,6 +74,7 @@ struct PersistenceFacts {
     bool last_backup_ok = true;
     uint64_t backups = 0;
     uint64_t expired_at_load = 0, loaded_keys = 0;
+    uint64_t left_out_keys = 0, left_out_others = 0;  // by an import or a replication
     bool log_enabled = false;
     bool last_write_ok = true;
     uint64_t log_bytes = 0, log_live_bytes = 0, log_buffered_bytes = 0, log_segments = 0;

@@ -27,6 +27,7 @@ enum class HealthCheck : uint8_t {
     clocks,
     disk,
     damage,
+    left_out,
     persistence,
     memory,
     clients,
@@ -34,9 +35,9 @@ enum class HealthCheck : uint8_t {
     backup
 };
 /// Scripts rely on these names.
-inline constexpr std::array<std::string_view, 15> kHealthCheckNames = {
-    "copies", "consistency", "members",     "seeds",  "placement", "versions", "settings", "clocks",
-    "disk",   "damage",      "persistence", "memory", "clients",   "password", "backup"};
+inline constexpr std::array<std::string_view, 16> kHealthCheckNames = {
+    "copies", "consistency", "members", "seeds",       "placement", "versions", "settings", "clocks",
+    "disk",   "damage",      "import",  "persistence", "memory",    "clients",  "password", "backup"};
 
 struct HealthFinding {
     Severity severity = Severity::warning;

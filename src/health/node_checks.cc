@@ -47,6 +47,19 @@ void check_damage(const SurveyedNode& node, HealthFindings& findings) {
         node.address);
 }
 
+void check_import(const SurveyedNode& node, HealthFindings& findings) {
+    const double keys = node.number("import_left_out_keys"), others = node.number("import_left_out_other");
+    if (keys + others == 0) return;
+    findings.add(
+        Severity::warning, HealthCheck::left_out,
+        fmt::format(
+            "Data from Redis was left out. Keys: {:.0f}. Other items, such as search indexes: {:.0f}.", keys,
+            others),
+        "The file import-left-out in the data directory names them. Keep Redis' copy until you have "
+        "dealt with them, and then remove that file.",
+        node.address);
+}
+
 void check_memory(const SurveyedNode& node, HealthFindings& findings) {
     const double configured = node.number("maxmemory"), machine = node.number("total_system_memory");
     // This is the bound on resident memory in docs/guide/memory.md.
@@ -117,8 +130,8 @@ void check_links(const SurveyedNode& node, HealthFindings& findings) {
 }  // namespace
 
 void check_node(const SurveyedNode& node, HealthFindings& findings) {
-    for (const auto check :
-         {check_disk, check_damage, check_memory, check_clients, check_passwords, check_backup, check_links})
+    for (const auto check : {check_disk, check_damage, check_import, check_memory, check_clients,
+                             check_passwords, check_backup, check_links})
         check(node, findings);
 }
 

@@ -49,7 +49,9 @@ LiveImport::LiveImport(Options options, Owner& owner, const std::atomic<bool>& s
       source_(with_retries(options_.from, owner, stop)),
       target_(with_retries(options_.to, owner, stop)),
       import_(source_, target_, *options_.clock, std::bind_front(&LiveImport::note_ahead_of, this)),
-      buffer_(kReadSize) {}
+      buffer_(kReadSize) {
+    import_.on_left_out(std::bind_front(&LiveImport::leave_out, this));
+}
 
 LiveImport::~LiveImport() {
     file_ = nullptr;
@@ -87,7 +89,8 @@ Result<void> LiveImport::follow_until_stopped() {
 }
 
 LiveImport::Report LiveImport::report() const {
-    return {stage_,      import_.report(), position_,           protocol_ ? protocol_->snapshot_size() : 0,
+    return {stage_,      import_.report(), losses_,
+            new_losses_, position_,        protocol_ ? protocol_->snapshot_size() : 0,
             file_bytes_, loaded_,          now_ms() - heard_ms_};
 }
 
@@ -109,6 +112,7 @@ Result<void> LiveImport::read_notes() {
     int64_t unsure_until = 0;
     words >> position_.history >> position_.offset >> position_.db >> unsure_until;
     if (!words) return fail(ErrorKind::corrupt, options_.notes + " is damaged: remove it and start again");
+    words >> losses_.unsupported >> losses_.refused;
     noted_until_ = unsure_until;
     import_.copy_keys_until(unsure_until);
     return {};
@@ -117,7 +121,8 @@ Result<void> LiveImport::read_notes() {
 Result<void> LiveImport::write_notes(const std::string& stage) {
     std::string text = fmt::format("1 {} {} {}", stage, options_.noted_from, options_.noted_to);
     if (stage == "following")
-        text += fmt::format(" {} {} {} {}", position_.history, position_.offset, position_.db, noted_until_);
+        text += fmt::format(" {} {} {} {} {} {}", position_.history, position_.offset, position_.db,
+                            noted_until_, losses_.unsupported, losses_.refused);
     const auto written = replace_file(posix_disk(), options_.notes, text + "\n");
     return written ? written : fail(ErrorKind::refused, written.error().message);  // io is a lost connection
 }
@@ -196,7 +201,7 @@ Result<void> LiveImport::take_step(ReplicaProtocol::Step step) {
         case ReplicaProtocol::Step::command:
             return take_command();
         case ReplicaProtocol::Step::lacking_type:
-            leave_out(protocol_->words()[1], protocol_->words()[0]);
+            leave_out(LeftOutItem::unsupported_command(protocol_->words()[0], protocol_->words()[1]));
             return {};
         case ReplicaProtocol::Step::asks:
             if (auto flushed = flush(); !flushed) return flushed;
@@ -237,11 +242,14 @@ Result<void> LiveImport::take_command() {
     return {};
 }
 
-void LiveImport::leave_out(std::string_view key, std::string_view what) {
-    import_.leave_out(key, "Torc doesn't support its type");
-    if (named_.size() >= LeftOutKeys::kMaxNamed || named_.contains(key)) return;
-    named_.add(key, what);
-    owner_.warn(left_out_line(key, what));
+void LiveImport::leave_out(const LeftOutItem& item) {
+    count_losses(1, item.is_unsupported);
+    if (named_.add_bounded(item)) owner_.leave_out(LeftOut(item));
+}
+
+void LiveImport::count_losses(uint64_t count, bool are_unsupported) {
+    (are_unsupported ? losses_.unsupported : losses_.refused) += count;
+    new_losses_ += count;
 }
 
 /// Waits until the target has all commands that were received.
@@ -301,7 +309,6 @@ Result<void> LiveImport::verify_snapshot() {
         const auto entry = reader->next();
         if (!entry) return fail(entry.error());
         if (auto chosen = (*pipe)->select(entry->db); !chosen) return chosen;
-        if (entry->kind == RdbReader::Entry::Kind::lacking_type) leave_out(entry->key, entry->type_name);
         if (entry->expire_at_ms != kNoExpiry) import_.note_expiry(entry->db, entry->key, entry->expire_at_ms);
         if (entry->kind != RdbReader::Entry::Kind::end) continue;
         protocol_->select(reader->stream_db());
@@ -314,6 +321,8 @@ Result<void> LiveImport::make_room() {
     const auto drops = owner_.drops_data_for(protocol_->position().history);
     if (!drops) return fail(drops.error());
     position_ = {};
+    named_ = {};
+    losses_ = {};
     if (auto noted = write_notes("loading"); !noted || !*drops) return noted;
     const auto emptied = target_.call(0, {"FLUSHALL"});
     return emptied ? Result<void>() : fail(emptied.error());
@@ -327,7 +336,7 @@ Result<void> LiveImport::load_snapshot() {
         if (is_transient_error(text))
             inability = text;
         else
-            import_.leave_out("a key of the snapshot", text);
+            leave_out(LeftOutItem::refused_change(text));
     });
     RedisImport import(**pipe, [this](double part) {
         loaded_ = part;
@@ -335,11 +344,13 @@ Result<void> LiveImport::load_snapshot() {
         send_keepalive();
     });
     import.stop_when([&] { return stop_.load() || !inability.empty(); });
-    const auto loaded = import.run(options_.snapshot);
+    const auto loaded = import.run({options_.snapshot});
     target_.disconnect();  // drops the handler above, and buffers that may have grown large
     if (!loaded) return fail(loaded.error());
     if (!inability.empty()) return fail(ErrorKind::refused, "not all keys could be imported: " + inability);
     if (loaded->stopped) return fail(ErrorKind::refused, kStoppedEarly);
+    count_losses(loaded->left_out.size(), loaded->left_out.is_all_unsupported());
+    owner_.leave_out(loaded->left_out);
     owner_.say(fmt::format("{} keys copied. Replicating further changes until this command is stopped",
                            loaded->keys));
     return {};

@@ -3,9 +3,11 @@
 //
 // A progress file lets another run resume, even after a crash:
 //
-//   "1 loading FROM TO"                              the next run starts over
-//   "1 following FROM TO HISTORY OFFSET DB UNSURE"   the target has the stream before OFFSET, and
-//                                                    perhaps parts of it up to UNSURE
+//   "1 loading FROM TO"
+//       The next run starts over.
+//   "1 following FROM TO HISTORY OFFSET DB UNSURE [UNSUPPORTED REFUSED]"
+//       The target has the stream before OFFSET, and perhaps parts of it up to UNSURE. The last two numbers
+//       are the Losses so far.
 //
 // One thread.
 #pragma once
@@ -18,7 +20,7 @@
 
 #include "base/io/disk.h"
 #include "client/cluster_connection.h"
-#include "import/left_out_keys.h"
+#include "import/left_out.h"
 #include "import/replica_protocol.h"
 #include "import/stream_import.h"
 
@@ -37,9 +39,17 @@ class LiveImport {
         const Clock* clock = &system_clock();  // the target expires keys by its time
     };
     enum class Stage : uint8_t { disconnected, receives, loads, follows };
+    /// Counts the keys, commands and other items that the target lacks.
+    struct Losses {
+        uint64_t unsupported = 0;  // no Torc server could hold them
+        uint64_t refused = 0;
+        uint64_t all() const { return unsupported + refused; }
+    };
     struct Report {
         Stage stage = Stage::disconnected;
         StreamImport::Report stream;
+        Losses losses;            // since the last snapshot began, also in earlier runs
+        uint64_t new_losses = 0;  // in this run
         SourcePosition position;                          // the target has the stream up to here
         uint64_t snapshot_bytes = 0, received_bytes = 0;  // 0: the source doesn't say
         double loaded = 0;                                // the fraction of the snapshot
@@ -52,6 +62,9 @@ class LiveImport {
         /// A complete snapshot with this replication id has arrived. Returns true if the target must be
         /// flushed, and false if it is empty. An error ends the run and leaves the target unchanged.
         virtual Result<bool> drops_data_for(const std::string& history) = 0;
+        /// Receives the items that the target doesn't get. Of the stream's, it receives only the first
+        /// LeftOut::kMaxNamed.
+        virtual void leave_out(const LeftOut& items) = 0;
         virtual void show(const Report& report) = 0;
         /// Reports that a stage has begun or ended.
         virtual void say(const std::string& message) = 0;
@@ -85,7 +98,8 @@ class LiveImport {
     void send_keepalive();
     Result<void> begin_stream();
     Result<void> take_command();
-    void leave_out(std::string_view key, std::string_view what);
+    void leave_out(const LeftOutItem& item);
+    void count_losses(uint64_t count, bool are_unsupported);
     Result<void> flush();
     Report report() const;
 
@@ -94,7 +108,9 @@ class LiveImport {
     const std::atomic<bool>& stop_;
     ClusterConnection source_, target_;
     StreamImport import_;
-    LeftOutKeys named_;  // the owner has been told of these
+    LeftOut named_;  // the owner has been told of these
+    Losses losses_;
+    uint64_t new_losses_ = 0;
     std::optional<ServerSocket> stream_;
     std::optional<ReplicaProtocol> protocol_;
     SourcePosition position_;  // the target has the stream up to here

@@ -3,10 +3,8 @@
 #include <fmt/format.h>
 
 #include <filesystem>
-#include <fstream>
 #include <optional>
 
-#include "base/config/config_file.h"
 #include "base/hashing/sha.h"
 #include "base/text/ascii.h"
 #include "import/client_form.h"
@@ -28,13 +26,6 @@ std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
     const bool fits =
         entry.type == static_cast<uint8_t>(PayloadType::string) && !entry.idle_seconds && !entry.frequency;
     return fits ? PayloadReader(entry.value).string() : std::nullopt;
-}
-
-/// A manifest's line has pairs of a name and a value, in any order.
-std::string manifest_value(const std::vector<std::string>& words, std::string_view name) {
-    for (size_t at = 0; at + 1 < words.size(); at += 2)
-        if (word_is(words[at], name)) return words[at + 1];
-    return {};
 }
 
 /// Returns the offset after a file's snapshot: 0 if it has none, and the file's size if the snapshot is
@@ -76,45 +67,16 @@ bool is_bare_snapshot(const std::string& path) {
            static_cast<uint8_t>(bytes[bytes.size() - kEndBytes]) == rdb_mark::kEnd;
 }
 
-Result<std::vector<std::string>> append_only_files(const std::string& directory) {
-    std::error_code error;
-    std::string manifest;
-    // A manifest whose name begins with "temp-" was left half written by a crash.
-    for (const auto& file : std::filesystem::directory_iterator(directory, error))
-        if (file.path().extension() == ".manifest" &&
-            (manifest.empty() || !file.path().filename().string().starts_with("temp-")))
-            manifest = file.path().string();
-    if (manifest.empty())
-        return fail(ErrorKind::not_found,
-                    fmt::format("{}: it contains no manifest of append-only files", directory));
-    std::ifstream lines(manifest);
-    std::vector<std::string> files;
-    for (std::string line; std::getline(lines, line);) {
-        const auto words = split_config_words(line);
-        if (!words || words->empty() || words->front().starts_with('#')) continue;
-        const std::string name = manifest_value(*words, "file"), type = manifest_value(*words, "type");
-        if (name.empty() || type.empty())
-            return fail(ErrorKind::corrupt, fmt::format("{}: malformed line: {}", manifest, line));
-        const std::string path = fmt::format("{}/{}", directory, name);
-        // Files of type h are obsolete, since the base includes them.
-        if (type == "b") files.insert(files.begin(), path);
-        if (type == "i") files.push_back(path);
+Result<ImportReport> RedisImport::run(const std::vector<std::string>& files) {
+    // Nothing is sent if a file is missing or unreadable.
+    for (const std::string& path : files) {
+        const auto file = MappedFile::open(path);
+        if (!file) return fail(file.error());
+        all_bytes_ += file->bytes().size();
     }
-    return files;
-}
-
-Result<ImportReport> RedisImport::run(const std::string& path) {
-    std::vector<std::string> files = {path};
-    std::error_code error;
-    if (std::filesystem::is_directory(path, error)) {
-        auto found = append_only_files(path);
-        if (!found) return fail(found.error());
-        files = std::move(*found);
-    }
-    for (const std::string& file : files) all_bytes_ += std::filesystem::file_size(file, error);
     Result<void> read = target_ == Target::shared ? find_dropped_slots(files) : Result<void>();
     for (const std::string& file : files)
-        if (read && !report_.stopped) read = read_file(file);
+        if (read && !report_.stopped) read = read_file(file, &file == &files.back());
     if (auto deleted = delete_dropped_keys(); read) read = std::move(deleted);
     // The keys before a damaged place get their expiry times too.
     const auto restored =
@@ -128,18 +90,20 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
     return report_;
 }
 
-Result<void> RedisImport::read_file(const std::string& path) {
+Result<void> RedisImport::read_file(const std::string& path, bool is_last) {
     const auto file = MappedFile::open(path);
     if (!file) return fail(file.error());
+    if (file->bytes().empty() && (expects_snapshot_ || path.ends_with(".rdb")))
+        return fail(ErrorKind::corrupt, path + ": the file is empty, so it is no complete snapshot");
     size_t begin = 0;
     // An append-only file may begin with a snapshot (aof-use-rdb-preamble).
-    if (begins_as_rdb(file->bytes())) {
+    if (expects_snapshot_ || begins_as_rdb(file->bytes())) {
         const auto end = read_snapshot(path, file->bytes());
         if (!end) return fail(end.error());
         begin = *end;
     }
     if (!report_.stopped && begin < file->bytes().size())
-        if (auto read = read_commands(path, file->bytes(), begin); !read) return read;
+        if (auto read = read_commands(path, file->bytes(), begin, is_last); !read) return read;
     bytes_before_ += file->bytes().size();
     return {};
 }
@@ -206,13 +170,14 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
         Result<void> sent;
         switch (entry->kind) {
             case RdbReader::Entry::Kind::end:
+                note_skipped(*reader);
                 return begin_of_commands(path, bytes, *reader);
             case RdbReader::Entry::Kind::function:
                 if (is_to_be_sent()) sent = to_.send({"FUNCTION", "LOAD", "REPLACE", entry->function});
                 ++report_.functions;
                 break;
             case RdbReader::Entry::Kind::lacking_type:
-                report_.left_out.add(entry->key, entry->type_name);
+                report_.left_out.add(LeftOutItem::unsupported_key(entry->key, entry->type_name));
                 break;
             case RdbReader::Entry::Kind::key:
                 sent = take_key(*entry);
@@ -222,6 +187,14 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
     }
 }
 
+void RedisImport::note_skipped(const RdbReader& at_end) {
+    for (const std::string& what : at_end.skipped_module_data())
+        report_.left_out.add(LeftOutItem::unsupported_data(what));
+    if (at_end.lost_keys() != 0)
+        report_.left_out.add({fmt::format(
+            "The snapshot was written without {} damaged keys or parts of tables", at_end.lost_keys())});
+}
+
 /// Like Redis, this ignores what follows a snapshot that begins no append-only file. `redis-cli --rdb -`
 /// leaves the 40 characters there that end a diskless transfer, and `--rdb FILE` may leave the rest of an
 /// older file.
@@ -229,30 +202,46 @@ size_t RedisImport::begin_of_commands(const std::string& path, std::string_view 
                                       const RdbReader& at_end) {
     constexpr size_t kTransferMarkBytes = 40;
     const std::string_view rest = bytes.substr(at_end.position());
-    if (rest.empty() || at_end.begins_append_only_file() || begins_as_logged_command(rest))
-        return at_end.position();
+    const bool has_commands = at_end.begins_append_only_file() || begins_as_logged_command(rest);
+    if (rest.empty() || (has_commands && !expects_snapshot_)) return at_end.position();
     if (rest.size() != kTransferMarkBytes)
         report_.cut_off =
             fmt::format("{}: {} bytes after the end of the snapshot are ignored", path, rest.size());
     return bytes.size();
 }
 
-Result<void> RedisImport::read_commands(const std::string& path, std::string_view bytes, size_t begin) {
+Result<void> RedisImport::read_commands(const std::string& path, std::string_view bytes, size_t begin,
+                                        bool is_last) {
     LoggedCommands commands(bytes, begin);
     std::vector<std::string_view> words;
     for (size_t step = 0;; ++step) {
         if (step % kStepsPerShow == 0) show(commands.position());
         if (is_stopped()) return {};
         const auto has_next = commands.next(words);
-        if (!has_next)
-            return fail(has_next.error().kind, fmt::format("{}: {}", path, has_next.error().message));
+        if (!has_next) {
+            const std::string damage = fmt::format("{}: {}", path, has_next.error().message);
+            const size_t tail_bytes = bytes.size() - commands.position();
+            if (!is_last || tail_bytes >= max_damaged_tail_) return fail(has_next.error().kind, damage);
+            report_.cut_off = fmt::format("{}; its last {} bytes are left out", damage, tail_bytes);
+            return {};
+        }
         if (!*has_next) break;
         if (auto taken = take_command(words); !taken) return taken;
     }
-    if (commands.is_cut_off())
-        report_.cut_off =
-            fmt::format("{} ends within the command or transaction at byte {}, which is left out", path,
-                        commands.position());
+    return commands.is_cut_off() ? note_cut(path, commands.position(), bytes.size(), is_last)
+                                 : Result<void>();
+}
+
+/// A crash can cut off only the last file. An earlier one has lost commands on which later ones build.
+Result<void> RedisImport::note_cut(const std::string& path, size_t at, size_t size, bool is_last) {
+    const std::string cut = fmt::format("{} ends within the command or transaction at byte {}", path, at);
+    if (!is_last)
+        return fail(ErrorKind::corrupt, fmt::format("{}, but is not the last file. Restore it, or accept the "
+                                                    "loss by truncating it to {} bytes",
+                                                    cut, at));
+    if (refuses_truncation_)
+        return fail(ErrorKind::corrupt, cut + ". Set `aof-load-truncated yes` to load what comes before");
+    report_.cut_off = fmt::format("{}, which is left out ({} bytes)", cut, size - at);
     return {};
 }
 
@@ -280,9 +269,10 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
     if (word_is(words[0], "select") && words.size() == 2) return select(parse_integer(words[1]).value_or(-1));
     scripts_.expand(words);
     const LoggedCommand form = to_client_form(words, source_version_);
-    if (form == LoggedCommand::lacking_type) report_.left_out.add(words[1], words[0]);
+    if (form == LoggedCommand::lacking_type)
+        report_.left_out.add(LeftOutItem::unsupported_command(words[0], words[1]));
     if (const std::string type = restored_lacking_type(words); !type.empty()) {
-        report_.left_out.add(words[1], type);
+        report_.left_out.add(LeftOutItem::unsupported_key(words[1], type));
         words = {"DEL", words[1]};  // it may replace a value that Torc has
     }
     const bool is_new = is_to_be_sent();
@@ -296,12 +286,12 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
 /// Renaming or copying a key that was left out leaves out its new name, too.
 Result<void> RedisImport::send_command(const std::vector<std::string_view>& words) {
     const auto name = [&](size_t at) { return dropped_ ? dropped_->original_name(words[at]) : words[at]; };
-    if (report_.left_out.size() == 0 || !renames_or_copies(words) || !report_.left_out.contains(name(1)))
+    if (report_.left_out.keys() == 0 || !renames_or_copies(words) || !report_.left_out.has_key(name(1)))
         return to_.send(words);
     const auto exists = to_.ask({"EXISTS", words[1]});  // the name may have been used again
     if (!exists) return fail(exists.error());
     if (*exists != ":0\r\n") return to_.send(words);
-    report_.left_out.add(name(2), words[0]);
+    report_.left_out.add(LeftOutItem::unsupported_key(name(2), words[0]));
     return to_.send({"DEL", words[2]});
 }
 

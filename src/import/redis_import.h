@@ -1,5 +1,5 @@
-// Imports the files of Redis or Valkey into a running server by commands: a snapshot (dump.rdb), an
-// append-only file, or a directory of those (appendonlydir). Options are set before run(). One thread.
+// Imports the files of Redis or Valkey into a running server by commands: a snapshot (dump.rdb), or
+// append-only files. Options are set before run(). One thread.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 #include "client/command_pipe.h"
 #include "import/deferred_expiry.h"
 #include "import/dropped_slots.h"
-#include "import/left_out_keys.h"
+#include "import/left_out.h"
 #include "import/logged_commands.h"
 #include "rdb/rdb_reader.h"
 
@@ -20,7 +20,7 @@ namespace torc {
 
 struct ImportReport {
     uint64_t keys = 0, commands = 0, functions = 0;
-    LeftOutKeys left_out;
+    LeftOut left_out;
     std::string cut_off;   // a warning about ignored bytes at a file's end, or empty
     uint64_t steps = 0;    // keys, libraries and commands that were taken, those of earlier runs too
     bool stopped = false;  // the import ended early
@@ -36,6 +36,13 @@ class RedisImport {
     void go_on_after(uint64_t steps) { done_before_ = steps; }
     /// Acts as Redis does with `rdbchecksum no`.
     void ignore_checksums() { ignores_checksums_ = true; }
+    /// Acts as Redis does with `aof-load-truncated no`.
+    void refuse_truncation() { refuses_truncation_ = true; }
+    /// Acts as Redis does with `aof-load-corrupt-tail-max-size`.
+    void ignore_damaged_tail(uint64_t max_bytes) { max_damaged_tail_ = max_bytes; }
+    /// Acts as Redis does with its `dbfilename`: the file must begin with a snapshot, and the rest is
+    /// ignored.
+    void expect_snapshot() { expects_snapshot_ = true; }
     enum class Target : uint8_t { exclusive, shared };
     /// Applies the commands that drop slots. For a target that others may write, the import reads ahead.
     void drop_slots_by(DroppedSlots::SlotOfKey slot_of, Target target) {
@@ -53,17 +60,19 @@ class RedisImport {
 
     /// The pipe counts the commands that the server refuses. A damaged file is ErrorKind::corrupt; the error
     /// names the file and the offset, and everything before it has been sent.
-    Result<ImportReport> run(const std::string& path);
+    Result<ImportReport> run(const std::vector<std::string>& files);
 
   private:
-    Result<void> read_file(const std::string& path);
+    Result<void> read_file(const std::string& path, bool is_last);
     Result<size_t> read_snapshot(const std::string& path, std::string_view bytes);
     size_t begin_of_commands(const std::string& path, std::string_view bytes, const RdbReader& at_end);
     Result<void> take_command(std::vector<std::string_view>& words);
     Result<void> find_dropped_slots(const std::vector<std::string>& paths);
     Result<void> delete_dropped_keys();
     Result<void> send_command(const std::vector<std::string_view>& words);
-    Result<void> read_commands(const std::string& path, std::string_view bytes, size_t begin);
+    Result<void> read_commands(const std::string& path, std::string_view bytes, size_t begin, bool is_last);
+    Result<void> note_cut(const std::string& path, size_t at, size_t size, bool is_last);
+    void note_skipped(const RdbReader& at_end);
     Result<void> send_key(const RdbReader::Entry& entry);
     Result<void> take_key(RdbReader::Entry& entry);
     Result<void> select(int64_t db);
@@ -80,7 +89,8 @@ class RedisImport {
     std::function<void(double)> progress_;
     std::function<bool()> told_to_stop_;
     uint64_t done_before_ = 0;
-    bool ignores_checksums_ = false;
+    bool ignores_checksums_ = false, refuses_truncation_ = false, expects_snapshot_ = false;
+    uint64_t max_damaged_tail_ = 0;
     unsigned source_version_ = 0;  // of the last snapshot
     std::optional<DeferredExpiry> deferred_;
     DeferredExpiry::Undo undo_;
@@ -94,8 +104,5 @@ class RedisImport {
 
 /// True if the file holds a snapshot and no commands.
 bool is_bare_snapshot(const std::string& path);
-
-/// The files of an append-only directory in the order in which they're read, as its manifest says.
-Result<std::vector<std::string>> append_only_files(const std::string& directory);
 
 }  // namespace torc

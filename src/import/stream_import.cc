@@ -205,7 +205,8 @@ Result<void> StreamImport::repeat_keyless(const Command& command) {
     if (!reply) return fail(reply.error());
     if (drops_slots(words) && reply->starts_with('-'))
         return start_over("dropped slots, which the target refuses");
-    if (reply->starts_with('-')) leave_out(command.words[0], reply_tree(*reply).text);
+    if (reply->starts_with('-'))
+        leave_out_(LeftOutItem::refused_change(fmt::format("{} ({:?})", reply_tree(*reply).text, words[0])));
     if (!is_flush_command(command)) return {};
     for (const auto& [key, offset] : std::map(copied_))
         if (offset >= command.end)
@@ -248,9 +249,9 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     const std::string payload = portable_payload(items[0].text);
     std::vector<std::string_view> words = {"RESTORE", name, at, payload, "REPLACE"};
     if (has_expiry_times_) words.push_back("ABSTTL");
-    const bool lacks_type = !restored_lacking_type(words).empty();
-    if (lacks_type) leave_out(name, "Torc doesn't support its type");
-    if (items[0].is_null || lacks_type) words = {"DEL", name};
+    const std::string lacking_type = restored_lacking_type(words);
+    if (!lacking_type.empty()) leave_out_(LeftOutItem::unsupported_key(name, lacking_type));
+    if (items[0].is_null || !lacking_type.empty()) words = {"DEL", name};
     const int64_t lives_ms = items[0].is_null ? 0 : std::atoll(at.c_str());
     const int64_t ends_ms = lives_ms == 0 || has_expiry_times_ ? lives_ms : clock_.wall_ms() + lives_ms;
     const auto stored = target_.retry(db, [&](CommandPipe& pipe) {
@@ -258,15 +259,11 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
         return large ? build_collection(pipe, key.second, *large, ends_ms) : pipe.ask(words);
     });
     if (!stored) return fail(stored.error());
-    if (stored->starts_with('-')) leave_out(name, reply_tree(*stored).text);
+    if (stored->starts_with('-')) leave_out_(LeftOutItem::refused_key(name, reply_tree(*stored).text));
     track_expiry(key, ends_ms);
     last_copied_ = std::max(last_copied_, copied_[key] = offset);
     ++report_.copies;
     return {};
-}
-
-void StreamImport::leave_out(std::string_view what, std::string_view why) {
-    if (++report_.left_out == 1) report_.first_left_out = fmt::format("{:?}: {}", what, why);
 }
 
 }  // namespace torc

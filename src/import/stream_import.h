@@ -25,6 +25,7 @@
 #include "base/result.h"
 #include "client/cluster_connection.h"
 #include "import/command_keys.h"
+#include "import/left_out.h"
 
 namespace torc {
 
@@ -37,8 +38,6 @@ class StreamImport {
     };
     struct Report {
         uint64_t commands = 0, copies = 0;
-        uint64_t left_out = 0;
-        std::string first_left_out;  // its name and the reason
     };
 
     /// `source` is a second connection, beside that of the stream. The target expires keys by `clock`.
@@ -52,8 +51,8 @@ class StreamImport {
     void note_expiry(unsigned db, const std::string& key, int64_t at_ms) { track_expiry({db, key}, at_ms); }
     /// Returns the highest offset that a copy or an earlier run may have copied into the target.
     int64_t ahead_until() const { return std::max(last_copied_, unsure_until_); }
-    /// Counts something that the target doesn't get.
-    void leave_out(std::string_view what, std::string_view why);
+    /// The function receives each key or command that the target doesn't get.
+    void on_left_out(std::function<void(const LeftOutItem&)> handler) { leave_out_ = std::move(handler); }
 
     /// Commands up to this offset may have run already, so their keys are copied.
     void copy_keys_until(int64_t offset) { unsure_until_ = offset; }
@@ -83,6 +82,7 @@ class StreamImport {
     ClusterConnection& target_;
     const Clock& clock_;
     const std::function<Result<void>(int64_t)> before_copy_;
+    std::function<void(const LeftOutItem&)> leave_out_ = [](const LeftOutItem&) {};
     bool needs_snapshot_ = false;
     std::vector<Command> batch_;  // they are all for db_
     unsigned db_ = 0;

@@ -197,6 +197,7 @@ void Node::flush_at_leisure() {
 
 void Node::sync_step() {
     take_samples();
+    core_->left_out.notice_removal();
     if (loading() || !core_->store->log_enabled()) return;
     Log& log = core_->store->log();
     core_->disk_health->begin_sync();
@@ -380,9 +381,8 @@ Result<void> Node::open_store() {
     options.random_seed = core_->environment.random_seed;
     Disk& disk = core_->environment.disk;
     if (auto prepared = prepare_cluster_directory(disk, core_->config); !prepared) return prepared;
-    const bool is_half_imported = disk.exists(options.directory + "/" + std::string(kImportMarkName));
-    const bool has_own_data =
-        disk.exists(options.directory + "/" + std::string(kManifestName)) && !is_half_imported;
+    const auto need = prepare_import(disk, core_->config);
+    if (!need) return fail(need.error());
     auto store = Store::open(*core_->store_disk, core_->environment.clock, options);
     if (!store) return fail(store.error());
     core_->store = std::move(*store);
@@ -391,13 +391,15 @@ Result<void> Node::open_store() {
                                                    parts_->faces.functions(), core_->news_wishes);
     core_->followers.attach(*core_->store,
                             std::make_unique<CommandSource>(*core_->snapshots, core_->news_wishes));
-    const bool on_cluster = live.cluster_enabled.load();
-    if (!has_own_data && !on_cluster)
-        parts_->redis_data = torc::redis_data(disk, core_->config);
-    else if (const auto message = about_redis_files(foreign_redis_files(disk, core_->config), on_cluster);
-             !message.empty())
-        log_warning("{}", message);
-    core_->importing = !parts_->redis_data.empty() || is_half_replaced();
+    core_->left_out.open(disk, options.directory);
+    parts_->must_import = *need == RedisImportNeed::due;
+    core_->importing = parts_->must_import || is_half_replaced();
+    if (parts_->must_import) return {};
+    const std::string ignored =
+        about_redis_files(foreign_redis_files(disk, core_->config), live.cluster_enabled.load());
+    if (ignored.empty()) return {};
+    log_warning("{}", ignored);
+    if (*need == RedisImportNeed::left_to_operator) return core_->left_out.add(0, 1, {ignored});
     return {};
 }
 
@@ -655,8 +657,12 @@ void Node::keep_required_log() {
 
 // ---- marking the data as incomplete while an import or a full synchronization fills them
 
-std::string Node::redis_data() const {
-    return parts_->redis_data;
+bool Node::must_import() const {
+    return parts_->must_import;
+}
+
+LeftOutFile& Node::left_out() {
+    return core_->left_out;
 }
 
 Result<void> Node::mark_half_done(std::string_view name) {
@@ -677,12 +683,12 @@ Result<void> Node::mark_done(std::string_view name) {
     return core_->environment.disk.sync_directory(directory);
 }
 
-Result<void> Node::begin_import(bool has_commands) {
+void Node::begin_import(bool has_commands) {
     core_->replays_commands = has_commands;
-    return mark_half_done(kImportMarkName);
 }
 
 Result<void> Node::end_import() {
+    parts_->must_import = false;
     core_->replays_commands = false;
     // The next start won't import again, so a node without a log writes the data once, as for a backup.
     if (Store& store = *core_->store; !store.log_enabled()) {

@@ -17,6 +17,7 @@ namespace torc {
 class BusControl;
 class Config;
 class FollowBoard;
+class LeftOutFile;
 class NodeView;
 struct NodeCore;
 struct NodeParts;
@@ -36,13 +37,14 @@ class Node {
     void set_max_open_tables(size_t count);
 
     // ---- what redis-server has left in a directory without data of ours
-    /// A snapshot or append-only files, which the maker reads once load() is done, by commands of its own connection
-    /// (kPeerUser); empty: there's none. Clients get -LOADING until end_import().
-    std::string redis_data() const;
-    /// From here on a directory that has lost its process counts as half read: it's begun anew.
+    /// True if the caller must import Redis' files once load() is done, by commands of its own connection
+    /// (kPeerUser). Until end_import(), clients get -LOADING, and a restart begins the import again.
+    bool must_import() const;
     /// `has_commands`: nothing expires until the end, for a later command may put off a time that is over by now.
-    Result<void> begin_import(bool has_commands);
+    void begin_import(bool has_commands);
     Result<void> end_import();
+    /// What that import or a replication has left out.
+    LeftOutFile& left_out();
 
     // ---- following another server (REPLICAOF)
     FollowBoard& following();

@@ -185,6 +185,8 @@ PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& bac
     facts.last_backup_ok = backups.last_save_ok();
     facts.backups = backups.saves();
     facts.loaded_keys = node.loaded_keys.load();
+    facts.left_out_keys = node.left_out.keys();
+    facts.left_out_others = node.left_out.others();
     facts.log_enabled = node.replies_wait_for_log();
     const StoreStats store = node.store->stats();
     facts.cold_keys = store.keys - store.resident_keys;

@@ -2,6 +2,7 @@
 // pointers in NodeCore, which outlives these.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -32,7 +33,7 @@ struct NodeParts {
     StoreMaintenance maintenance;
     ResidentLimit resident_limit;
     NodeFaces faces;
-    std::string redis_data;  // fixed by Node::open()
+    std::atomic<bool> must_import{false};  // from Node::open() until Node::end_import()
 
     // ---- made by Node::open(); null without a cluster
     std::unique_ptr<SharedFunctions> shared_functions;

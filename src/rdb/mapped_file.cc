@@ -17,7 +17,7 @@ Result<MappedFile> MappedFile::open(const std::string& path) {
     const auto failed = [&] {
         return fail(ErrorKind::io, fmt::format("{}: {}", path, std::strerror(errno)));
     };
-    const OwnedFd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+    const OwnedFd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};  // a pipe may have no writer
     struct stat status{};
     if (file.get() < 0 || ::fstat(file.get(), &status) != 0) return failed();
     // A pipe has the size 0, and would pass for an empty file.

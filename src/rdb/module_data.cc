@@ -71,30 +71,31 @@ bool read_module_end(PayloadReader& in) {
     return in.length() == module_field::kEnd && !in.failed();
 }
 
-bool pass_module_data(PayloadReader& in) {
+bool pass_module_field(PayloadReader& in) {
     using enum module_field::Mark;
-    while (!in.failed()) {
-        switch (in.length()) {
-            case kEnd:
-                return !in.failed();
-            case kSigned:
-            case kUnsigned:
-                in.length();
-                break;
-            case kFloat:
-                in.take(4);
-                break;
-            case kDouble:
-                in.take(8);
-                break;
-            case kString:
-                in.pass_string();
-                break;
-            default:
-                return false;
-        }
+    switch (in.length()) {
+        case kSigned:
+        case kUnsigned:
+            in.length();
+            break;
+        case kFloat:
+            in.take(4);
+            break;
+        case kDouble:
+            in.take(8);
+            break;
+        case kString:
+            in.pass_string();
+            break;
+        default:
+            return false;
     }
-    return false;
+    return !in.failed();
+}
+
+bool pass_module_data(PayloadReader& in) {
+    for (PayloadReader ahead = in; pass_module_field(ahead);) in = ahead;
+    return read_module_end(in);
 }
 
 bool pass_key_metadata(PayloadReader& in) {

@@ -31,6 +31,8 @@ std::optional<std::string> read_module_string(PayloadReader& in);
 bool read_module_string_mark(PayloadReader& in);
 bool read_module_end(PayloadReader& in);
 
+/// Skips the next field. Returns false at the end mark, and at malformed data.
+bool pass_module_field(PayloadReader& in);
 /// Leaves `in` behind the data's end mark. False: malformed.
 bool pass_module_data(PayloadReader& in);
 

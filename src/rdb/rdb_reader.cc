@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "base/bytes/coding.h"
 #include "base/hashing/crc64.h"
+#include "rdb/module_aux.h"
 #include "rdb/module_data.h"
 #include "rdb/portable_payload.h"
 #include "rdb/rdb_mark.h"
@@ -57,16 +59,24 @@ void RdbReader::read_aux_field(Entry& entry) {
     if (name == "aof-base" || name == "aof-preamble") begins_append_only_file_ = value == "1";
 }
 
+bool RdbReader::read_module_aux() {
+    const auto things = describe_module_aux(in_);
+    if (things) skipped_module_data_.insert(skipped_module_data_.end(), things->begin(), things->end());
+    return things.has_value();
+}
+
 bool RdbReader::read_mark(uint8_t mark, Entry& entry) {
     switch (mark) {
         case rdb_mark::kKeyMetadata:
-            return dialect_ == RdbDialect::valkey ? pass_slot_import(in_) : pass_key_metadata(in_);
+            if (dialect_ == RdbDialect::valkey) return pass_slot_import(in_);
+            if (!std::exchange(has_key_metadata_, true))
+                skipped_module_data_.emplace_back("The metadata that modules have attached to keys");
+            return pass_key_metadata(in_);
         case rdb_mark::kSlotInfo:
             for (int i = 0; i < 3; ++i) in_.length();
             return true;
         case rdb_mark::kModuleAux:
-            in_.length();  // the module's id
-            return pass_module_data(in_);
+            return read_module_aux();
         case rdb_mark::kIdle:
             entry.idle_seconds = in_.length();
             return true;

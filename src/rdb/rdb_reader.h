@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "base/types.h"
@@ -50,6 +51,8 @@ class RdbReader {
     bool begins_append_only_file() const { return begins_append_only_file_; }
     /// The writer has left out so many damaged keys or parts of tables. Known at the end.
     uint64_t lost_keys() const { return lost_keys_; }
+    /// Describes the data of modules that is no key's value, and that next() has skipped. Known at the end.
+    const std::vector<std::string>& skipped_module_data() const { return skipped_module_data_; }
 
   private:
     explicit RdbReader(std::string_view file) : file_(file), in_(file) {}
@@ -58,6 +61,7 @@ class RdbReader {
     /// Reads an opcode that describes the file or the next key. Returns false for any other byte.
     bool read_mark(uint8_t mark, Entry& entry);
     void read_aux_field(Entry& entry);
+    bool read_module_aux();
     Result<Entry> read_key(uint8_t type, Entry entry);
     Result<Entry> read_end();
 
@@ -69,6 +73,8 @@ class RdbReader {
     bool begins_append_only_file_ = false;
     unsigned db_ = 0, stream_db_ = 0;
     uint64_t lost_keys_ = 0;
+    bool has_key_metadata_ = false;
+    std::vector<std::string> skipped_module_data_;
 };
 
 /// Returns the entry's value as a payload for RESTORE.

@@ -376,8 +376,7 @@ int Server::run() {
 
 void Server::on_loaded(const Result<void>& loaded) {
     Result<void> result = loaded;
-    if (const std::string path = node_->redis_data(); loaded && !path.empty())
-        result = import_redis_data(*node_, *loops_.front(), path);
+    if (loaded && node_->must_import()) result = import_redis_data(*node_, *loops_.front());
     if (result && follower_) follower_->start();
     if (result && cluster_follower_) cluster_follower_->start();
     if (result) {
@@ -475,7 +474,7 @@ int Server::stop() {
     cluster_listener_->close();
     tls_greeter_.reset();
     if (sentinel_loop_) sentinel_loop_->stop();
-    if (node_->loading() && !load_failed_) {
+    if ((node_->loading() || node_->must_import()) && !load_failed_) {
         // Nothing was acknowledged yet, and loading can't be cut short: leaving now is a clean end.
         log_notice("Stopped while loading");
         pid_file_->remove();

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "client/command_pipe.h"
 #include "cluster/wire/slots.h"
+#include "import/append_only_manifest.h"
 #include "import/live_import.h"
 #include "import/redis_import.h"
 #include "resp/command_text.h"
@@ -27,7 +28,7 @@ namespace {
 struct ImportOptions {
     std::string path, to = "127.0.0.1:6379", user;
     std::string from, from_user;  // a running server instead of a path
-    bool from_has_tls = false, replaces = false;
+    bool from_has_tls = false, replaces = false, skips_unsupported = false;
     ServerOptions server;
 };
 
@@ -40,6 +41,7 @@ Result<ImportOptions> parse_import_options(const std::vector<std::string>& argum
     line.option("--from-user", options.from_user);
     line.flag("--from-tls", options.from_has_tls);
     line.flag("--replace", options.replaces);
+    line.flag("--skip-unsupported", options.skips_unsupported);
     options.server.add_to(line);
     const auto operand = parse_operand(line, arguments);
     if (!operand) return fail(operand.error());
@@ -56,23 +58,27 @@ Result<ImportOptions> parse_import_options(const std::vector<std::string>& argum
 /// it.
 ///
 ///   "1 STEPS BYTES NEWEST TO PATH"   NEWEST: when the last of its files was changed
+///   "REFUSED"                        the number of refused commands so far, unless it is 0
 ///
 /// A second file holds commands that recreate the keys that may expire meanwhile (import/deferred_expiry.h).
 ///
 /// One thread.
 class ImportNotes {
   public:
-    /// `path` is the imported file or directory, and `to` the target's address.
+    /// `path` is the imported file, manifest or directory, and `to` the target's address.
     ImportNotes(const std::string& path, const std::string& to);
 
-    /// Returns 0 if there is no record of this import, or if its files have changed since.
-    uint64_t steps_done() const;
+    struct Progress {
+        uint64_t steps = 0, refused = 0;
+    };
+    /// Returns zeros if there is no record of this import, or if its files have changed since.
+    Progress progress() const;
     /// Sends the kept commands and removes the record, which the resumed import outdates.
     Result<void> take_up(CommandPipe& server) const;
 
     /// Keeps a command for the next run to send first. Call this before write().
     Result<void> keep(std::initializer_list<std::string_view> words);
-    Result<void> write(uint64_t steps);
+    Result<void> write(Progress progress);
 
   private:
     std::string what_;  // the rest of the line after STEPS
@@ -92,7 +98,8 @@ ImportNotes::ImportNotes(const std::string& path, const std::string& to) {
     if (fs::is_directory(path, error))
         for (const auto& entry : fs::directory_iterator(path, error)) files.push_back(entry.path());
     else
-        files.emplace_back(path);
+        for (const std::string& file : files_to_import(path).value_or(std::vector{path}))
+            files.emplace_back(file);
     uintmax_t bytes = 0;
     fs::file_time_type newest = fs::file_time_type::min();
     for (const fs::path& file : files) {
@@ -104,19 +111,21 @@ ImportNotes::ImportNotes(const std::string& path, const std::string& to) {
                         fs::absolute(path, error).string());
 }
 
-uint64_t ImportNotes::steps_done() const {
-    if (!posix_disk().exists(kStepsFile)) return 0;
+ImportNotes::Progress ImportNotes::progress() const {
+    if (!posix_disk().exists(kStepsFile)) return {};
     const auto text = read_file(posix_disk(), kStepsFile);
-    if (!text || !text->starts_with(kStepsVersion)) return 0;
-    uint64_t steps = 0;
+    if (!text || !text->starts_with(kStepsVersion)) return {};
+    Progress progress;
     const char* const end = text->data() + text->size();
-    const auto read = std::from_chars(text->data() + kStepsVersion.size(), end, steps);
-    return read.ec == std::errc() && std::string_view(read.ptr, end) == what_ ? steps : 0;
+    const auto read = std::from_chars(text->data() + kStepsVersion.size(), end, progress.steps);
+    if (read.ec != std::errc() || !std::string_view(read.ptr, end).starts_with(what_)) return {};
+    std::from_chars(read.ptr + what_.size(), end, progress.refused);
+    return progress;
 }
 
 Result<void> ImportNotes::take_up(CommandPipe& server) const {
-    if (steps_done() == 0) return {};
-    const auto sent = RedisImport(server, [](double) {}).run(kKeptFile);
+    if (progress().steps == 0) return {};
+    const auto sent = RedisImport(server, [](double) {}).run({kKeptFile});
     if (!sent) return fail(sent.error());
     if (auto removed = posix_disk().remove(kStepsFile); !removed) return removed;
     if (auto synced = posix_disk().sync_directory("."); !synced) return synced;
@@ -138,10 +147,28 @@ Result<void> ImportNotes::keep(std::initializer_list<std::string_view> words) {
     return written;
 }
 
-Result<void> ImportNotes::write(uint64_t steps) {
+Result<void> ImportNotes::write(Progress progress) {
     if (auto kept = keep({"SELECT", "0"}); !kept) return kept;  // where an import begins
     if (auto synced = kept_->sync(); !synced) return synced;
-    return replace_file(posix_disk(), kStepsFile, fmt::format("{}{}{}", kStepsVersion, steps, what_));
+    const std::string refused = progress.refused == 0 ? "" : fmt::format("{}\n", progress.refused);
+    return replace_file(posix_disk(), kStepsFile,
+                        fmt::format("{}{}{}{}", kStepsVersion, progress.steps, what_, refused));
+}
+
+/// Says whether the target lacks anything, and returns the exit code.
+int report_losses(const ImportOptions& options, LiveImport::Losses losses) {
+    if (losses.all() == 0) return 0;
+    fmt::print(
+        "{} items were left out: {} that Torc doesn't support, and {} refused by the server or missing\n",
+        losses.all(), losses.unsupported, losses.refused);
+    if (losses.refused != 0) return kExitDamaged;
+    if (options.skips_unsupported) return 0;
+    fmt::print("All other data has been imported. With --skip-unsupported, this counts as a success\n");
+    return kExitDamaged;
+}
+
+void print_lines(const LeftOut& items) {
+    for (const std::string& line : items.lines()) fmt::print("{}\n", line);
 }
 
 Result<int> import_file(const ImportOptions& options) {
@@ -150,23 +177,31 @@ Result<int> import_file(const ImportOptions& options) {
     auto server = connect_as(options.user, *address);
     if (!server) return fail(server.error());
     CommandPipe& pipe = *server;
+    const auto files = files_to_import(options.path);
+    if (!files) return fail(files.error());
     ImportNotes notes(options.path, options.to);
+    const ImportNotes::Progress earlier = notes.progress();
+    LeftOut refusals;
+    pipe.on_refusal(
+        [&refusals](std::string_view text) { refusals.add_bounded(LeftOutItem::refused_change(text)); });
     stop_at_signals();
     Result<ImportReport> report;
     {
         ProgressBar bar("import");
         RedisImport import(pipe, [&bar](double part) { bar.show(part); });
-        import.go_on_after(notes.steps_done());
+        import.go_on_after(earlier.steps);
         import.drop_slots_by(key_slot, RedisImport::Target::shared);
         if (auto taken = notes.take_up(pipe); !taken) return fail(taken.error());
         if (!is_bare_snapshot(options.path))
             import.defer_expiry([&notes](auto words) { return notes.keep(words); });
         import.stop_when([] { return is_stopped.load(); });
-        report = import.run(options.path);
+        report = import.run(*files);
     }
+    print_lines(refusals);
     if (!report) return fail(report.error());
+    const uint64_t refused = earlier.refused + pipe.refused();
     if (report->stopped) {
-        if (auto written = notes.write(report->steps); !written) return fail(written.error());
+        if (auto written = notes.write({report->steps, refused}); !written) return fail(written.error());
         return fail(
             ErrorKind::refused,
             fmt::format(
@@ -176,10 +211,11 @@ Result<int> import_file(const ImportOptions& options) {
     fmt::print("{} keys, {} commands, {} libraries of functions\n", report->keys, report->commands,
                report->functions);
     if (!report->cut_off.empty()) fmt::print("{}\n", report->cut_off);
-    for (const std::string& line : report->left_out.lines()) fmt::print("{}\n", line);
-    if (pipe.refused() == 0) return 0;
-    fmt::print("{} refused by the server; the first time: {}\n", pipe.refused(), pipe.first_refusal());
-    return kExitDamaged;
+    const LeftOut& left_out = report->left_out;
+    print_lines(left_out);
+    return report_losses(options, left_out.is_all_unsupported()
+                                      ? LiveImport::Losses{left_out.size(), refused}
+                                      : LiveImport::Losses{0, left_out.size() + refused});
 }
 
 constexpr const char* kPositionFile = "torc-import.position";
@@ -188,9 +224,10 @@ constexpr std::chrono::seconds kSourceTimeout{60};  // as repl-timeout's default
 class Terminal final : public LiveImport::Owner {
   public:
     Result<bool> drops_data_for(const std::string&) override { return true; }
+    void leave_out(const LeftOut& items) override {
+        for (const std::string& line : items.lines()) warn(line);
+    }
     void show(const LiveImport::Report& report) override {
-        if (report.stream.left_out != 0 && !std::exchange(has_left_out_, true))
-            warn("left out: " + report.stream.first_left_out);
         if (report.stage != LiveImport::Stage::loads) return;
         if (!bar_) bar_.emplace("import");
         bar_->show(report.loaded);
@@ -206,7 +243,6 @@ class Terminal final : public LiveImport::Owner {
     }
 
     std::optional<ProgressBar> bar_;
-    bool has_left_out_ = false;
 };
 
 /// Replaying the source's commands gives the same data only in an empty target.
@@ -261,10 +297,7 @@ Result<int> import_server(const ImportOptions& options) {
     }
     fmt::print("Imported everything before offset {} of {}: {} commands, {} keys copied by value\n",
                report->position.offset, options.from, report->stream.commands, report->stream.copies);
-    if (report->stream.left_out == 0) return 0;
-    fmt::print("{} items were left out; the first: {}\n", report->stream.left_out,
-               report->stream.first_left_out);
-    return kExitDamaged;
+    return report_losses(options, report->losses);
 }
 
 }  // namespace

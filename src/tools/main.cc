@@ -10,7 +10,8 @@
 
 namespace {
 
-constexpr const char* kHelp = R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
+constexpr const char* kHelp =
+    R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
 diagnoses, backs up and restores running servers, and sizes, scales and verifies clusters.
 
   torc doctor [HOST:PORT] [--user NAME] [--strict] [--ignore CHECK]... [--timeout 3] [--json]
@@ -20,9 +21,11 @@ diagnoses, backs up and restores running servers, and sizes, scales and verifies
   torc check --repair DIR  check, then keep every intact record and set damaged files aside (nothing is deleted)
   torc dump DIR            print all records as text, one per line; keys and values are cut at 64 bytes
   torc dump --full DIR     print all records with whole keys and values
-  torc import PATH [--to HOST:PORT] [--user NAME]
+  torc import PATH [--to HOST:PORT] [--user NAME] [--skip-unsupported]
                            load a dump.rdb, an append-only file or an appendonlydir into a running server or cluster
-                           (default 127.0.0.1:6379), replacing existing keys of the same name. Password: REDISCLI_AUTH
+                           (default 127.0.0.1:6379), replacing existing keys of the same name. Password: REDISCLI_AUTH.
+                           Exits with 1 if it leaves out data. --skip-unsupported accepts the loss of types and search
+                           indexes that Torc lacks, also with --from
   torc import --from HOST:PORT [--to HOST:PORT] [--user NAME] [--from-user NAME] [--from-tls] [--replace]
                            copy a running redis-server's data, then replicate its writes until stopped (Ctrl-C).
                            Run the same command to resume; its state files are in the working directory. The source's

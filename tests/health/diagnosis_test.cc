@@ -105,6 +105,8 @@ TEST_F(DiagnosisTest, EachFaultHasItsFinding) {
         {"linearizable_groups_without_leader:1", "critical members;"},
         {"aof_last_write_status:err", "critical copies;critical disk;"},
         {"log_failing:1", "critical copies;critical disk;"},
+        {"import_left_out_keys:1", "warning import;"},
+        {"import_left_out_other:1", "warning import;"},
         {"members_relayed:1", "warning members;"},
         {"has_cluster_seeds:1", ""},
         {"has_cluster_seeds:0", "warning seeds;"},

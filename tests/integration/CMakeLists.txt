@@ -170,6 +170,8 @@ torc_test(NAME process.follow LABELS process TIMEOUT 240 COMMAND ${python} ${her
 torc_test(NAME process.followers LABELS process TIMEOUT 120 COMMAND ${python} ${here}/migration/follower_test.py ${server} ${tool})
 torc_test(FULL NAME process.cluster_replica LABELS process TIMEOUT 1800 ALSO asan COMMAND ${python} ${here}/migration/cluster_replica_test.py ${server})
 torc_test(NAME process.redis_files LABELS process TIMEOUT 180 ALSO asan COMMAND ${python} ${here}/migration/redis_files_test.py ${server} ${tool})
+torc_test(NAME process.redis_directory LABELS process TIMEOUT 300 COMMAND ${python} ${here}/migration/redis_directory_test.py ${server})
+torc_test(NAME process.left_out LABELS process TIMEOUT 180 ALSO asan COMMAND ${python} ${here}/migration/left_out_test.py ${server} ${tool})
 torc_test(NAME process.copies LABELS process TIMEOUT 180 ALSO asan COMMAND ${python} ${here}/migration/copies_test.py ${server} ${tool} OneServer AppendOnlyFiles)
 torc_test(FULL NAME process.copies_clusters LABELS process TIMEOUT 600 COMMAND ${python} ${here}/migration/copies_test.py ${server} ${tool} Clusters)
 torc_test(FULL NAME process.newer_servers LABELS process TIMEOUT 300 COMMAND ${python} ${here}/migration/newer_servers_test.py ${server} ${tool})

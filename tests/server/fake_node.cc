@@ -216,11 +216,12 @@ Result<void> Node::load() {
     if (FakeNode::current().fail_load) return fail(ErrorKind::corrupt, "no such luck");
     return {};
 }
-std::string Node::redis_data() const {
-    return {};
+bool Node::must_import() const {
+    return false;
 }
-Result<void> Node::begin_import(bool) {
-    return {};
+void Node::begin_import(bool) {}
+LeftOutFile& Node::left_out() {
+    check_failed("the fake imports nothing", __FILE__, __LINE__);
 }
 Result<void> Node::end_import() {
     return {};

@@ -397,6 +397,8 @@ void torc_section(const InfoSource& from, InfoText& out) {
     out.field("scrub_damaged_records", facts.scrub_damaged_records);
     out.field("scrub_unreadable_ranges", facts.scrub_unreadable_ranges);
     out.field("unloaded_keys", from.facts.traffic.unloaded_keys);
+    out.field("import_left_out_keys", facts.left_out_keys);
+    out.field("import_left_out_other", facts.left_out_others);
     out.field("last_backup_time", facts.copied_at_s);
     out.field("last_backup_age_seconds", facts.copy_age_s);
     out.field("backup_leases", facts.backup_leases);

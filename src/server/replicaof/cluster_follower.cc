@@ -6,12 +6,14 @@
 #include "base/io/log.h"
 #include "commands/cluster_view.h"
 #include "commands/node_view.h"
+#include "node/local/core/left_out_file.h"
 #include "node/local/psync/replica_source.h"
 #include "node/node.h"
 #include "resp/reply_tree.h"
 #include "server/clients/own_connection.h"
 #include "server/io/thread_name.h"
 #include "server/replicaof/follower.h"
+#include "server/replicaof/left_out_record.h"
 
 namespace torc {
 namespace {
@@ -166,16 +168,19 @@ Result<bool> ClusterFollower::drops_data_for(const std::string& history) {
     auto has_keys = cluster_has_keys();
     if (!has_keys) return has_keys;
     if (*has_keys && history != history_) return keeps_its_keys();
+    if (auto cleared = node_.left_out().clear(); !cleared) return fail(cleared.error());
     history_ = history;
     return has_keys;
+}
+
+void ClusterFollower::leave_out(const LeftOut& items) {
+    (void)record_left_out(node_, items);
 }
 
 void ClusterFollower::show(const LiveImport::Report& report) {
     attempt_.was_up |= report.stage == Stage::follows;
     if (report.stage == Stage::follows) history_ = report.position.history;
-    if (attempt_.left_out == 0 && report.stream.left_out != 0 && !is_outdated_.load())
-        warn("left out of the replication stream: " + report.stream.first_left_out);
-    const uint64_t left_out_before = std::exchange(attempt_.left_out, report.stream.left_out);
+    const uint64_t left_out_before = std::exchange(attempt_.left_out, report.new_losses);
     node_.following().report(primary_.number, [&](FollowFacts& facts) {
         facts.stage = report.stage == Stage::disconnected ? FollowFacts::Stage::connect
                       : report.stage == Stage::follows    ? FollowFacts::Stage::connected

@@ -50,6 +50,7 @@ class ClusterFollower final : private LiveImport::Owner {
     void forget_position();
 
     Result<bool> drops_data_for(const std::string& history) override;
+    void leave_out(const LeftOut& items) override;
     void show(const LiveImport::Report& report) override;
     void say(const std::string& message) override;
     void warn(const std::string& trouble) override;

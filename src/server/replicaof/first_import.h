@@ -2,8 +2,6 @@
 // process.
 #pragma once
 
-#include <string>
-
 #include "base/result.h"
 
 namespace torc {
@@ -13,6 +11,6 @@ class Node;
 
 /// Blocks, so it must not run on the loop's thread. It logs its progress. After an error the next start
 /// begins again.
-Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& path);
+Result<void> import_redis_data(Node& node, EventLoop& loop);
 
 }  // namespace torc

@@ -13,9 +13,11 @@
 #include "import/client_form.h"
 #include "import/dropped_slots.h"
 #include "import/redis_import.h"
+#include "node/local/core/left_out_file.h"
 #include "node/node.h"
 #include "rdb/mapped_file.h"
 #include "server/clients/own_connection.h"
+#include "server/replicaof/left_out_record.h"
 
 namespace torc {
 namespace {
@@ -154,7 +156,7 @@ Result<void> SourceLink::take_step(ReplicaProtocol::Step step) {
         case ReplicaProtocol::Step::command:
             return apply(protocol_.words());
         case ReplicaProtocol::Step::lacking_type:
-            leave_out(protocol_.words()[1], protocol_.words()[0]);
+            leave_out(LeftOutItem::unsupported_command(protocol_.words()[0], protocol_.words()[1]));
             return {};
         case ReplicaProtocol::Step::asks:
             if (auto flushed = flush(); !flushed) return flushed;
@@ -214,10 +216,11 @@ Result<void> SourceLink::apply(const std::vector<std::string_view>& words) {
         return fail(ErrorKind::refused, "it has dropped slots, so all keys are copied again");
     // A value that is left out still replaces the one that its key had.
     if (const std::string type = restored_lacking_type(words); !type.empty()) {
-        leave_out(words[1], type);
+        leave_out(LeftOutItem::unsupported_key(words[1], type));
         return pipe_->send({"DEL", words[1]});
     }
-    if (renames_or_copies(words) && place_.node.following().facts().refused != 0)
+    if (renames_or_copies(words) &&
+        (place_.node.left_out().keys() != 0 || place_.node.following().facts().refused != 0))
         if (auto sent = pipe_->send({"DEL", words[2]}); !sent) return sent;
     return pipe_->send(words);
 }
@@ -228,16 +231,17 @@ void SourceLink::on_refusal(std::string_view text) {
         if (lost_.empty()) lost_ = text;
         return;
     }
-    place_.refusals.say(
-        fmt::format("A change from {}:{} is left out: {}", primary_.host, primary_.port, text));
-    place_.node.following().report(primary_.number, [](FollowFacts& facts) { ++facts.refused; });
+    if (!leave_out(LeftOutItem::refused_change(text)))
+        place_.refusals.say(
+            fmt::format("A change from {}:{} is left out: {}", primary_.host, primary_.port, text));
 }
 
-void SourceLink::leave_out(std::string_view key, std::string_view command) {
+/// Returns false if the item is only counted, because it is known or too many have been named.
+bool SourceLink::leave_out(const LeftOutItem& item) {
     place_.node.following().report(primary_.number, [](FollowFacts& facts) { ++facts.refused; });
-    if (named_.size() >= LeftOutKeys::kMaxNamed || named_.contains(key)) return;
-    named_.add(key, command);
-    log_warning("{}", left_out_line(key, command));
+    if (!named_.add_bounded(item)) return false;
+    (void)record_left_out(place_.node, LeftOut(item));
+    return true;
 }
 
 // ---- a full synchronisation
@@ -302,14 +306,15 @@ Result<void> SourceLink::verify_snapshot() {
 }
 
 Result<void> SourceLink::read_snapshot() {
+    if (auto cleared = place_.node.left_out().clear(); !cleared) return cleared;
     if (auto sent = pipe_->send({"FLUSHALL"}); !sent) return sent;
     if (auto sent = pipe_->send({"FUNCTION", "FLUSH"}); !sent) return sent;
-    const auto report = RedisImport(*pipe_, [this](double) { send_keepalive(); }).run(snapshot_path_);
+    const auto report = RedisImport(*pipe_, [this](double) { send_keepalive(); }).run({snapshot_path_});
     if (!report) return fail(report.error());
     if (!lost_.empty()) return fail(ErrorKind::refused, lost_);
     log_notice("Loaded {} keys and {} libraries from {}:{}", report->keys, report->functions, primary_.host,
                primary_.port);
-    for (const std::string& line : report->left_out.lines()) log_warning("{}", line);
+    (void)record_left_out(place_.node, report->left_out);
     place_.node.following().report(primary_.number,
                                    [&](FollowFacts& facts) { facts.refused += report->left_out.size(); });
     return {};

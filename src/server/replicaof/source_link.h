@@ -18,7 +18,7 @@
 
 #include "base/io/repeated_warning.h"
 #include "client/command_pipe.h"
-#include "import/left_out_keys.h"
+#include "import/left_out.h"
 #include "import/replica_protocol.h"
 #include "import/synced_offset.h"
 #include "node/local/psync/follow_board.h"
@@ -69,7 +69,7 @@ class SourceLink {
 
     Result<void> connect_inside();
     void on_refusal(std::string_view text);
-    void leave_out(std::string_view key, std::string_view command);
+    bool leave_out(const LeftOutItem& item);
     Result<void> apply(const std::vector<std::string_view>& words);
 
     Result<void> begin_snapshot();
@@ -88,7 +88,7 @@ class SourceLink {
     bool was_up_ = false, had_snapshot_ = false;
     bool step_failed_ = false;  // the received data ended the link, and not a lost connection
     SyncedOffset synced_;
-    LeftOutKeys named_;  // the stream's skipped keys that have been logged
+    LeftOut named_;  // the stream's skipped items that have been recorded
 
     std::mutex inside_mutex_;  // for break_off()
     std::unique_ptr<CommandPipe> pipe_;

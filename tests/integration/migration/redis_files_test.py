@@ -13,14 +13,9 @@ import unittest
 from harness.ports import free_port
 from harness.redis_py import RedisFilesCase
 from harness.wait import wait_for
-from sample_data import FUNCTION, framed
+from sample_data import FUNCTION, framed, rdb_of
 
 TORC_SERVER = TORC = None
-
-
-def rdb_of(entries):
-    """Without a checksum, as `rdbchecksum no` writes it."""
-    return b"REDIS0010\xfe\x00" + entries + b"\xff" + bytes(8)
 
 
 class Files(RedisFilesCase):

@@ -43,3 +43,8 @@ def content(client, key):
 
 def framed(*commands):
     return encode(map(str.split, commands))
+
+
+def rdb_of(entries):
+    """Without a checksum, as `rdbchecksum no` writes it."""
+    return b"REDIS0010\xfe\x00" + entries + b"\xff" + bytes(8)

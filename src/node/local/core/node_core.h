@@ -20,6 +20,7 @@
 #include "node/local/clients/client_pause.h"
 #include "node/local/clients/client_registry.h"
 #include "node/local/clients/key_waits.h"
+#include "node/local/core/left_out_file.h"
 #include "node/local/core/marked_scripts.h"
 #include "node/local/core/memory_overhead.h"
 #include "node/local/core/node_environment.h"
@@ -144,6 +145,7 @@ struct NodeCore {
     UsageStats* usage = nullptr;
 
     std::atomic<uint64_t> rejected_connections{0}, loaded_keys{0};
+    LeftOutFile left_out;
 
     bool log_is_failing() const {
         return !loading.load(std::memory_order_acquire) && store->log_enabled() &&

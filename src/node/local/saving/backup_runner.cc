@@ -109,6 +109,7 @@ void BackupRunner::hand_over_and_stop() {
 }
 
 bool BackupRunner::save_is_due() {
+    if (node_.importing.load()) return false;
     const int64_t now_s = node_.environment.clock.wall_ms() / 1000;
     if (std::exchange(looked_at_s_, now_s) == now_s) return false;
     if (last_end_s_.load() > now_s + 1) last_end_s_ = now_s;  // the clock was set back
@@ -144,7 +145,8 @@ void BackupRunner::begin_save(bool is_backup) {
         if (const auto linked = link_backup(); !linked) return end_save(linked);
     lsn_at_begin_ = last_lsn();
     Disk& disk = node_.environment.disk;
-    if (!saves_write_rdb(disk, node_.config)) return end_save(retire_rdb(disk, node_.config));
+    if (!saves_write_rdb(disk, node_.config))  // an unfinished import still needs its file
+        return end_save(node_.importing.load() ? Result<void>() : retire_rdb(disk, node_.config));
     rdb_ = std::make_unique<RdbSave>(node_);
 }
 

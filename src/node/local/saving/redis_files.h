@@ -2,6 +2,7 @@
 // them once (import/redis_import.h). Any other node warns about them.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -11,7 +12,7 @@ namespace torc {
 
 class Config;
 
-/// This file exists during the import, and marks the data as incomplete.
+/// This file exists from before the first start creates any data until the import has succeeded.
 inline constexpr std::string_view kImportMarkName = "IMPORTING";
 
 /// This file exists while a primary's snapshot replaces the node's data.
@@ -26,8 +27,15 @@ std::vector<std::string> foreign_redis_files(Disk& disk, const Config& config);
 /// Only the append-only files: a directory with a manifest, or a single file of commands.
 std::vector<std::string> redis_append_only_files(Disk& disk, const Config& config);
 
-/// Returns the path that redis-server would load, or an empty string.
-std::string redis_data(Disk& disk, const Config& config);
+enum class RedisImportNeed : uint8_t {
+    none,
+    due,               // the import replaces whatever an earlier attempt has left
+    left_to_operator,  // a new cluster node has found Redis' files
+};
+
+/// Decides whether this start imports, and if so creates the mark. Call this before the store is opened: a
+/// start that fails afterwards, for whatever reason, must not make the directory look like one with own data.
+Result<RedisImportNeed> prepare_import(Disk& disk, const Config& config);
 
 /// Returns the warning for a server that doesn't import these files. It is empty if there are none.
 std::string about_redis_files(const std::vector<std::string>& paths, bool on_cluster);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/config/config.h"
+#include "engine/format/manifest.h"
 #include "sim/sim_disk.h"
 
 namespace torc {
@@ -21,24 +22,50 @@ TEST(RedisFiles, AreFoundByTheirConfiguredNames) {
     for (const std::string& path : found) EXPECT_NE(message.find(path), std::string::npos);
 }
 
-TEST(RedisFiles, TheOneIsReadThatRedisWouldRead) {
-    SimDisk disk;
-    ASSERT_TRUE(disk.make_directory("/data/appendonlydir"));
-    Config with, without;
-    ASSERT_TRUE(with.load({"--dir", "/data", "--appendonly", "yes"}));
-    ASSERT_TRUE(without.load({"--dir", "/data", "--appendonly", "no"}));
-    EXPECT_EQ(redis_data(disk, without), "/data/appendonlydir") << "rather than nothing";
-    ASSERT_TRUE(disk.create("/data/dump.rdb"));
-    EXPECT_EQ(redis_data(disk, with), "/data/appendonlydir");
-    EXPECT_EQ(redis_data(disk, without), "/data/dump.rdb");
-    ASSERT_TRUE(disk.remove("/data/appendonlydir"));
-    EXPECT_EQ(redis_data(disk, with), "/data/dump.rdb");
+class PreparedImport : public testing::Test {
+  protected:
+    void SetUp() override { ASSERT_TRUE(disk_.make_directory("/data")); }
+    void create(std::string_view name) { ASSERT_TRUE(disk_.create("/data/" + std::string(name))); }
+    Result<RedisImportNeed> prepare(const char* cluster_enabled = "no") {
+        Config config;
+        EXPECT_TRUE(config.load({"--dir", "/data", "--cluster-enabled", cluster_enabled}));
+        return prepare_import(disk_, config);
+    }
+
+    SimDisk disk_;
+};
+
+TEST_F(PreparedImport, StaysDueUntilItsMarkIsRemoved) {
+    create("dump.rdb");
+    EXPECT_EQ(prepare().value(), RedisImportNeed::due);
+    create(kManifestName);
+    EXPECT_EQ(prepare().value(), RedisImportNeed::due);
+    EXPECT_FALSE(prepare("yes")) << "a cluster would serve the partial data";
+    ASSERT_TRUE(disk_.rename("/data/dump.rdb", "/data/away"));
+    EXPECT_EQ(prepare().value(), RedisImportNeed::due) << "to drop the partial data";
+    create("dump.rdb");
+    ASSERT_TRUE(disk_.remove("/data/IMPORTING"));
+    EXPECT_EQ(prepare().value(), RedisImportNeed::none);
+}
+
+TEST_F(PreparedImport, KeepsWhatAnEarlierReleaseHasServedInSpiteOfItsMark) {
+    create(kManifestName);
+    create(kImportMarkName);
+    EXPECT_EQ(prepare().value(), RedisImportNeed::none);
+    create("dump.rdb");
+    EXPECT_EQ(prepare().value(), RedisImportNeed::none);
+}
+
+TEST_F(PreparedImport, IsLeftToTheOperatorOnACluster) {
+    create("dump.rdb");
+    EXPECT_EQ(prepare("yes").value(), RedisImportNeed::left_to_operator);
+    EXPECT_FALSE(disk_.exists("/data/IMPORTING"));
 }
 
 TEST(RedisFiles, NothingFoundIsNothingSaid) {
     SimDisk disk;
     EXPECT_EQ(about_redis_files(redis_files(disk, Config()), false), "");
-    EXPECT_EQ(redis_data(disk, Config()), "");
+    EXPECT_EQ(prepare_import(disk, Config()).value(), RedisImportNeed::none);
 }
 
 }  // namespace
