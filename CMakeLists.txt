@@ -110,8 +110,8 @@ include_directories(src)
 # files must differ, or stand in a namespace that is named after the file, as the tables of src/commands do.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 40 CACHE STRING "Files in one compilation; 0 joins a whole folder, which shows all name clashes")
 include(cmake/unity_groups.cmake)
-# The tests of the server replace the node by a fake. They link follow_board and left_out_file alone, and must not link the
-# files that need the real node.
+# The tests of the server replace the node by a fake. They link follow_board and left_out_file alone, and must not
+# link the files that need the real node.
 set_source_files_properties(src/node/local/psync/follow_board.cc src/server/clients/http_loop.cc src/server/server.cc
   src/node/local/core/left_out_file.cc src/server/replicaof/cluster_rdb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")

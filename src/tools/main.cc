@@ -10,8 +10,7 @@
 
 namespace {
 
-constexpr const char* kHelp =
-    R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
+constexpr const char* kHelp = R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
 diagnoses, backs up and restores running servers, and sizes, scales and verifies clusters.
 
   torc doctor [HOST:PORT] [--user NAME] [--strict] [--ignore CHECK]... [--timeout 3] [--json]

@@ -44,7 +44,8 @@ class DirectivesPage(SingleServerCase):
         super().setUp()
         self.start()
         self.client = self.connect()
-        self.values = {name: value.decode() for name, value in as_map(self.client.call("CONFIG", "GET", "*")).items()}
+        values = self.client.call("CONFIG", "GET", "aof-load-corrupt-tail-max-size", "*")  # * omits the first
+        self.values = {name: value.decode() for name, value in as_map(values).items()}
         self.rows, self.without_effect = read_page()
 
     def set_unchanged(self, name):

@@ -157,10 +157,10 @@ class LeftOut(RedisFilesCase):
             self.expect_named(said, [*lines, "4 items were left out"])
 
     def test_a_replica_shows_it_after_a_restart_and_until_a_full_sync(self):
-        options = ("--replicaof", "127.0.0.1", self.primary(framed("INCR kept") + STREAM).port)
+        options = ("--replicaof", "127.0.0.1", self.primary(framed("INCR kept", "TS.ADD series 1 1") + STREAM).port)
         torc = self.start(TORC_SERVER, "torc")
         torc("REPLICAOF", *options[1:])
-        wait_for("all is counted", lambda: torc.info("unexpected_error_replies") == "5")
+        wait_for("all is counted", lambda: torc.info("unexpected_error_replies") == "6")
         torc = self.restart(torc, *options)
         torc("REPLICAOF NO ONE")
         self.expect_shown(torc, 2, 3, [*IN_SNAPSHOT, *IN_STREAM, '(INCR "kept")'])

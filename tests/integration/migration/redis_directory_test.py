@@ -197,15 +197,18 @@ class Directory(RedisFilesCase):
                 self.assertFalse((self.root / name / "IMPORTING").exists())
 
     def test_an_interrupted_import_begins_again(self):
-        increments = 100_000
-        name = self.lay_out({SINGLE: framed("INCR count") * increments})
-        for stop in ("terminate", "kill"):
-            node = self.new_node(TORC_SERVER, name)
+        keys = 100_000
+        name = self.lay_out({"dump.rdb": rdb_of(b"".join(b"\x00\x06%06d\x01v" % key for key in range(keys)))})
+        # Outside an import, the save at this shutdown would rename dump.rdb.
+        saving = ("--rdb-on-save", "no", "--shutdown-on-sigterm", "save")
+        for stop, options in (("terminate", ()), ("terminate", saving), ("kill", ())):
+            node = self.new_node(TORC_SERVER, name, *options)
             open(node.log, "wb").close()
             node.start()
-            wait_for("the import begins", lambda: "Reading data" in node.log_text(), pause=0.001)
+            wait_for("the import begins", lambda: "Reading data" in node.log_text() or "Loaded in" in node.log_text(),
+                     pause=0.001)
             getattr(node, stop)()
-        self.assertEqual(int(self.start(TORC_SERVER, name)("GET count")), increments)
+        self.assertEqual(self.start(TORC_SERVER, name)("DBSIZE"), keys)
 
     def test_renamed_commands_do_not_hinder_the_import(self):
         options = ("--rename-command", "FLUSHALL", "", "--rename-command", "SET", "")

@@ -8,6 +8,17 @@
 #include "base/io/disk.h"
 
 namespace torc {
+namespace {
+
+/// Returns the part of a line that identifies its item, with the line end before it. A snapshot gives a key's
+/// type as the reason, and a replication stream the command that wrote the same key.
+std::string identity_of(const std::string& line) {
+    constexpr std::string_view kBeforeReason = " is left out: ";
+    const size_t at = line.rfind(kBeforeReason);
+    return "\n" + (at == std::string::npos ? line + "\n" : line.substr(0, at + kBeforeReason.size()));
+}
+
+}  // namespace
 
 void LeftOutFile::open(Disk& disk, const std::string& directory) {
     const std::lock_guard guard(mutex_);
@@ -26,7 +37,7 @@ void LeftOutFile::open(Disk& disk, const std::string& directory) {
 
 Result<void> LeftOutFile::add(uint64_t keys, uint64_t others, const std::vector<std::string>& lines) {
     const std::lock_guard guard(mutex_);
-    const auto is_known = [this](const std::string& line) { return lines_.contains("\n" + line + "\n"); };
+    const auto is_known = [this](const std::string& line) { return lines_.contains(identity_of(line)); };
     if (std::ranges::all_of(lines, is_known)) return {};
     keys_ += keys;
     others_ += others;
