@@ -13,7 +13,7 @@ from harness.client import ErrorReply, as_map
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/directives.md"
 SET_BY_THE_HARNESS = {"bind", "port", "dir"}
-HIDDEN_FROM_CONFIG_GET = {"rename-command"}
+HIDDEN_FROM_CONFIG_GET = {"rename-command", "aof-load-corrupt-tail-max-size"}
 UNITS = {"kb": 1 << 10, "mb": 1 << 20, "gb": 1 << 30}
 # For each word of the column "live": the pattern of CONFIG SET's answer.
 ANSWERS = {"yes": "^OK$", "restart": "^OK$", "no": "can't set (immutable|protected) config",
@@ -44,8 +44,7 @@ class DirectivesPage(SingleServerCase):
         super().setUp()
         self.start()
         self.client = self.connect()
-        values = self.client.call("CONFIG", "GET", "aof-load-corrupt-tail-max-size", "*")  # * omits the first
-        self.values = {name: value.decode() for name, value in as_map(values).items()}
+        self.values = {name: value.decode() for name, value in as_map(self.client.call("CONFIG", "GET", "*")).items()}
         self.rows, self.without_effect = read_page()
 
     def set_unchanged(self, name):
@@ -68,7 +67,8 @@ class DirectivesPage(SingleServerCase):
         self.assertEqual(documented, {name: self.values.get(name) for name in documented})
 
     def test_changes_at_run_time(self):
-        for name, _, live in self.rows:
+        for name, default, live in self.rows:
+            self.values.setdefault(name, default)  # for the hidden ones
             self.assertRegex(self.set_unchanged(name), ANSWERS[live], name)
 
 

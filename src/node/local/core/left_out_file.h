@@ -27,7 +27,7 @@ class LeftOutFile {
     /// Call this first. A file that can't be read counts as one item.
     void open(Disk& disk, const std::string& directory);
 
-    /// Does nothing if the file has all these lines. The counts grow even if the file can't be written.
+    /// Does nothing if the file names all these items. The counts grow even if it can't be written.
     Result<void> add(uint64_t keys, uint64_t others, const std::vector<std::string>& lines);
     /// Call this when a new import replaces the data.
     Result<void> clear();
