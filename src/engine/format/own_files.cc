@@ -15,7 +15,8 @@ constexpr std::string_view kDraftedNames[] = {
     "cluster-clock",  "cluster-databases", "cluster-functions", "cluster-handoffs",
     "cluster-keys",   "cluster-members",   "cluster-node",      "cluster-numbering",
     "cluster-orders", "cluster-own-keys",  "cluster-promises",  "cluster-reaping",
-    "cluster-ring",   "cluster-source",    "cluster-users"};
+    "cluster-ring",   "cluster-source",    "cluster-users",     "IMPORTING",
+    "REPLACING",      "import-left-out"};
 
 bool has_id_between(std::string_view name, std::string_view prefix, std::string_view suffix) {
     if (!name.starts_with(prefix)) return false;

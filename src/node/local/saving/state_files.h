@@ -5,11 +5,12 @@
 
 #include "engine/format/manifest.h"
 #include "export/function_file.h"
+#include "node/local/core/left_out_file.h"
 #include "node/local/saving/redis_files.h"
 
 namespace torc {
 
 inline constexpr std::string_view kStateFileNames[] = {kManifestName, kFunctionFileName, kImportMarkName,
-                                                       kReplacementMarkName};
+                                                       kReplacementMarkName, LeftOutFile::kName};
 
 }  // namespace torc
