@@ -14,6 +14,7 @@
 #include <memory>
 
 #include "base/check.h"
+#include "client/name_lookup.h"
 
 namespace torc {
 namespace {
@@ -24,6 +25,15 @@ constexpr std::string_view kClosedByPeer = "the other side closed it";
 
 std::unexpected<Error> connection_lost(std::string_view why) {
     return fail(ErrorKind::io, fmt::format("the connection was lost: {}", why));
+}
+
+Result<const addrinfo*> await_addresses(const NameLookup& lookup, const Alarm* alarm) {
+    while (!lookup.is_done()) {
+        pollfd both[] = {{lookup.fd(), POLLIN, 0}, {alarm != nullptr ? alarm->fd() : -1, POLLIN, 0}};
+        if (::poll(both, 2, -1) > 0 && !lookup.is_done())
+            return fail(ErrorKind::io, "the lookup of its name was interrupted");
+    }
+    return lookup.addresses();
 }
 
 }  // namespace
@@ -44,7 +54,8 @@ void Alarm::wait(std::chrono::milliseconds timeout) {
         (void)!::read(fd_.get(), &rings, sizeof rings);
 }
 
-Result<ServerSocket> connect_to(const ServerAddress& address, ServerSocket::Time timeout) {
+Result<ServerSocket> connect_to(const ServerAddress& address, ServerSocket::Time timeout,
+                                const Alarm* alarm) {
     const std::string& text = address.host_and_port;
     const size_t colon = text.rfind(':');
     if (colon == std::string::npos || colon == 0 || colon + 1 == text.size())
@@ -53,21 +64,19 @@ Result<ServerSocket> connect_to(const ServerAddress& address, ServerSocket::Time
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
     auto socket =
         ServerSocket::connect(host, text.substr(colon + 1),
-                              {address.tls, address.tls_name, std::min(timeout, kConnectTimeout), nullptr});
+                              {address.tls, address.tls_name, std::min(timeout, kConnectTimeout), alarm});
     if (!socket) return fail(socket.error().kind, fmt::format("{}: {}", text, socket.error().message));
+    socket->clear_alarm();
     return socket;
 }
 
 Result<ServerSocket> ServerSocket::connect(const std::string& host, const std::string& port,
                                            const ConnectOptions& options) {
-    addrinfo hints{};
-    hints.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    if (const int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &found); error != 0)
-        return fail(ErrorKind::not_found, gai_strerror(error));
-    const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, freeaddrinfo);
+    const auto lookup = NameLookup::start(host, port);
+    const auto found = await_addresses(*lookup, options.alarm);
+    if (!found) return fail(found.error());
     int error = 0;
-    for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+    for (const addrinfo* one = *found; one != nullptr; one = one->ai_next) {
         const int fd = ::socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         error = fd < 0 || ::connect(fd, one->ai_addr, one->ai_addrlen) != 0 ? errno : 0;
         ServerSocket socket(OwnedFd{fd});

@@ -45,7 +45,8 @@ class ServerSocket {
 
     /// Takes a connected socket, without TLS.
     explicit ServerSocket(OwnedFd fd) : fd_(std::move(fd)) {}
-    /// Tries all addresses of the host. The error doesn't name the host.
+    /// Tries all addresses of the host. The alarm also ends the lookup of its name, but the timeout doesn't.
+    /// The error doesn't name the host.
     static Result<ServerSocket> connect(const std::string& host, const std::string& port,
                                         const ConnectOptions& options);
     ServerSocket(ServerSocket&&) = default;
@@ -58,6 +59,7 @@ class ServerSocket {
     void wait_while(std::function<bool(Time)> keeps_waiting) { keeps_waiting_ = std::move(keeps_waiting); }
     /// The alarm must outlive this object, which never resets it.
     void set_alarm(const Alarm& alarm) { alarm_ = &alarm; }
+    void clear_alarm() { alarm_ = nullptr; }
     /// True once a wait has been ended in any of the three ways.
     bool has_timed_out() const { return has_timed_out_; }
 
@@ -98,8 +100,10 @@ struct ServerAddress {
     std::string tls_name = {};                        // for SNI; may be empty
 };
 
-/// Connects with this timeout, or with ten seconds if that is less. The error names the address.
+/// Connects with this timeout, or with ten seconds if that is less. The error names the address. The alarm,
+/// if any, interrupts only this call.
 Result<ServerSocket> connect_to(const ServerAddress& address,
-                                ServerSocket::Time timeout = ServerSocket::kNoTimeout);
+                                ServerSocket::Time timeout = ServerSocket::kNoTimeout,
+                                const Alarm* alarm = nullptr);
 
 }  // namespace torc

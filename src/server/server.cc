@@ -24,7 +24,6 @@
 #include "node/node_parts.h"
 #include "server/background.h"
 #include "server/bus/bus_admission.h"
-#include "server/bus/bus_greeting.h"
 #include "server/bus/control_loop.h"
 #include "server/clients/event_loop.h"
 #include "server/clients/http_loop.h"
@@ -511,7 +510,6 @@ int Server::stop() {
     if (follower_ && node_->has_kept_all()) follower_->keep_position();
     if (const int code = node_->core().exit_code.load(); code != 0) return code;
     log_notice("Torc is now ready to exit, bye bye...");
-    if (BusGreeting::waits_for_a_name()) leave();
     return 0;
 }
 

@@ -1,12 +1,15 @@
 #include "server/bus/bus_greeting.h"
 
 #include <fmt/format.h>
+#include <netdb.h>
 
-#include <atomic>
+#include <cstring>
 #include <span>
 #include <utility>
 
 #include "base/random/secure_random.h"
+#include "client/name_lookup.h"
+#include "server/io/lookup_wait.h"
 #include "server/io/socket_facts.h"
 
 namespace torc {
@@ -38,14 +41,7 @@ std::string address_of(const Endpoint& bus) {
                                                    : fmt::format("[{}]:{}", bus.host, bus.port);
 }
 
-/// Names that the system's resolver is at, on threads of Asio's that nobody can end.
-std::atomic<int> names_asked{0};
-
 }  // namespace
-
-bool BusGreeting::waits_for_a_name() {
-    return names_asked.load() != 0;
-}
 
 BusGreeting::BusGreeting(BusLoop& loop, BusRole role, std::string address, BusIdentitySource identity,
                          BusLane lane, NodeId expected, Done done)
@@ -57,7 +53,7 @@ BusGreeting::BusGreeting(BusLoop& loop, BusRole role, std::string address, BusId
       expected_(expected),
       done_(std::move(done)),
       socket_(loop.context().get_executor()),
-      resolver_(loop.context().get_executor()),
+      lookup_done_(loop.context().get_executor()),
       deadline_(loop.context().get_executor()) {}
 
 std::shared_ptr<BusGreeting> BusGreeting::answer(BusLoop& loop, OwnedFd fd, std::string address,
@@ -90,29 +86,36 @@ void BusGreeting::cancel() {
     done_ = nullptr;
     IoError ignored;
     socket_.close(ignored);
-    resolver_.cancel();
+    lookup_done_.close(ignored);
     deadline_.cancel();
 }
 
 void BusGreeting::resolve(const Endpoint& bus) {
-    expire_after(kConnectTime, "its name was not resolved in time");
     IoError error;
     if (const auto address = asio::ip::make_address(bus.host, error); !error) {
         addresses_.emplace_back(address, bus.port);
         return connect();
     }
-    ++names_asked;
-    resolver_.async_resolve(
-        bus.host, std::to_string(bus.port),
-        [self = shared_from_this()](const IoError& failed, const Tcp::resolver::results_type& found) {
-            --names_asked;
-            self->loop_.enter_turn();
-            if (!self->done_) return;
-            if (failed || found.empty())
-                return self->fail(fmt::format("its name could not be resolved: {}", failed.message()));
-            for (const auto& each : found) self->addresses_.push_back(each.endpoint());
-            self->connect();
-        });
+    const auto lookup = NameLookup::start(bus.host, std::to_string(bus.port));
+    if (lookup->is_done()) return on_resolved(*lookup);
+    if (const auto watched = watch_lookup(*lookup, lookup_done_); !watched)
+        return fail("its name could not be resolved: " + watched.error().message);
+    lookup_done_.async_wait(Descriptor::wait_read,
+                            [self = shared_from_this(), lookup](const IoError& failed) {
+                                self->loop_.enter_turn();
+                                if (!self->done_) return;
+                                if (failed)
+                                    return self->fail("its name could not be resolved: " + failed.message());
+                                self->on_resolved(*lookup);
+                            });
+}
+
+void BusGreeting::on_resolved(const NameLookup& lookup) {
+    const auto found = lookup.addresses();
+    if (!found) return fail("its name could not be resolved: " + found.error().message);
+    for (const addrinfo* each = *found; each != nullptr; each = each->ai_next)
+        std::memcpy(addresses_.emplace_back().data(), each->ai_addr, each->ai_addrlen);
+    connect();
 }
 
 /// To the first of its addresses that takes the connection.

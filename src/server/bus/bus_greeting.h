@@ -1,6 +1,6 @@
 // One connection on its way to becoming a bus link: name resolution and connecting when we dial, then the
-// handshake of cluster/wire/bus_handshake.h, all under deadlines and with few bytes, for the other end may be
-// anybody.
+// handshake of cluster/wire/bus_handshake.h. Connecting and the handshake have deadlines and take few bytes,
+// for the other end may be anybody. The lookup of a name takes as long as the system's resolver allows.
 //
 // Thread rule: the loop's.
 #pragma once
@@ -22,6 +22,8 @@
 
 namespace torc {
 
+class NameLookup;
+
 /// A connection after its handshake. May go to another loop's thread.
 struct BusConnection {
     OwnedFd fd;                       // non-blocking
@@ -39,9 +41,6 @@ class BusGreeting : public std::enable_shared_from_this<BusGreeting> {
   public:
     static constexpr std::chrono::milliseconds kConnectTime{1000};
     static constexpr std::chrono::milliseconds kHandshakeTime{2000};
-    /// True while the system looks a name up for any of them: whoever destroys their loop then waits for the
-    /// name server, which may take half a minute. Any thread.
-    static bool waits_for_a_name();
     /// More before the end of the handshake is no handshake.
     static constexpr size_t kMaxBytes = 4096;
     /// The same of the TLS handshake before it, which has certificates.
@@ -72,6 +71,7 @@ class BusGreeting : public std::enable_shared_from_this<BusGreeting> {
     using Tcp = asio::ip::tcp;
 
     void resolve(const Endpoint& bus);
+    void on_resolved(const NameLookup& lookup);
     void connect();
     void shake_hands();
     void step_tls();
@@ -94,7 +94,7 @@ class BusGreeting : public std::enable_shared_from_this<BusGreeting> {
     const NodeId expected_;
     Done done_;  // null: ended
     StreamSocket socket_;
-    asio::ip::basic_resolver<Tcp, IoExecutor> resolver_;
+    Descriptor lookup_done_;
     std::deque<Tcp::endpoint> addresses_;  // still to be tried
     LoopTimer deadline_;
     std::unique_ptr<TlsChannel> tls_;  // null: a plain link

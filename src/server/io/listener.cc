@@ -18,6 +18,8 @@
 #include "base/io/log.h"
 #include "base/io/owned_fd.h"
 #include "base/time.h"
+#include "client/name_lookup.h"
+#include "server/io/lookup_wait.h"
 #include "server/io/socket_facts.h"
 
 namespace torc {
@@ -38,6 +40,19 @@ std::unexpected<Error> fail_listening(std::string_view where, std::string_view s
 bool is_missing_address(int error) {
     return error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == EPROTONOSUPPORT ||
            error == ESOCKTNOSUPPORT || error == EPFNOSUPPORT || error == ENOPROTOOPT;
+}
+
+/// The host that an entry of `bind` stands for.
+std::string host_to_bind(const std::string& address) {
+    const std::string host = address.starts_with('-') ? address.substr(1) : address;
+    return host == "*" ? "0.0.0.0" : host == "::*" ? "::" : host;
+}
+
+std::unexpected<Error> fail_lookup(const std::string& address, const Listener::Options& options,
+                                   const Error& error) {
+    return fail(ErrorKind::invalid,
+                fmt::format("Could not listen on {}:{}: {}. Check the `{}` directive", host_to_bind(address),
+                            options.port, error.message, options.bind_directive));
 }
 
 }  // namespace
@@ -61,7 +76,9 @@ Listener::~Listener() {
 }
 
 Result<void> Listener::open(const Options& options) {
-    if (auto done = open_all_tcp(options); !done) return done;
+    const auto lookups = look_up(options);
+    if (!lookups) return fail(lookups.error());
+    if (auto done = open_all_tcp(options, *lookups); !done) return done;
     if (!options.unix_path.empty()) {
         if (auto done = open_unix(options); !done) return done;
     }
@@ -76,46 +93,47 @@ Result<void> Listener::open(const Options& options) {
 Result<void> Listener::move(const Options& options) {
     const bool stays = options.bind == opened_.bind && options.port == opened_.port;
     if (stays && (has_open_doors() || options.may_be_none)) return {};
+    const auto lookups = look_up(options);
+    if (!lookups) return fail(lookups.error());
     const Options before = opened_;
+    const Lookups lookups_before = lookups_;
     close_tcp();  // first: an address that stays can't be opened a second time
-    Result<void> moved = open_all_tcp(options);
+    Result<void> moved = open_all_tcp(options, *lookups);
     if (moved && !has_open_doors() && !options.may_be_none) moved = fail(ErrorKind::invalid, "Nothing would be left to listen on");
     if (!moved) {
         close_tcp();
-        (void)open_all_tcp(before);
+        (void)open_all_tcp(before, lookups_before);
     }
     if (started_) start();
     return moved;
 }
 
-Result<void> Listener::open_all_tcp(const Options& options) {
-    opened_ = options;
-    if (options.port == 0) return {};
+Result<Listener::Lookups> Listener::look_up(const Options& options) {
+    Lookups lookups;
+    if (options.port == 0) return lookups;
     for (const std::string& address : options.bind)
-        if (auto done = open_tcp(address, options); !done) return done;
+        lookups.push_back(NameLookup::start(host_to_bind(address), std::to_string(options.port)));
+    for (size_t i = 0; i < lookups.size(); ++i)
+        if (const auto ended = await_lookup_or_stop_signal(*lookups[i]); !ended)
+            return fail_lookup(options.bind[i], options, ended.error());
+    return lookups;
+}
+
+Result<void> Listener::open_all_tcp(const Options& options, const Lookups& lookups) {
+    opened_ = options;
+    lookups_ = lookups;
+    for (size_t i = 0; i < lookups.size(); ++i)
+        if (auto done = open_tcp(options.bind[i], *lookups[i], options); !done) return done;
     return {};
 }
 
-Result<void> Listener::open_tcp(const std::string& address, const Options& options) {
+Result<void> Listener::open_tcp(const std::string& address, const NameLookup& lookup,
+                                const Options& options) {
     const bool optional = address.starts_with('-');
-    std::string host = optional ? address.substr(1) : address;
-    addrinfo hints{};
-    hints.ai_socktype = SOCK_STREAM;
-    hints.ai_flags = AI_PASSIVE;
-    if (host == "*") {
-        host = "0.0.0.0";
-    } else if (host == "::*") {
-        host = "::";
-    }
-    const std::string where = fmt::format("{}:{}", host, options.port);
-    addrinfo* found = nullptr;
-    if (const int error = getaddrinfo(host.c_str(), std::to_string(options.port).c_str(), &hints, &found);
-        error != 0) {
-        if (optional) return {};
-        return fail(ErrorKind::invalid, fmt::format("Could not listen on {}: {}. Check the `{}` directive",
-                                                    where, gai_strerror(error), options.bind_directive));
-    }
-    const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, freeaddrinfo);
+    const auto addresses = lookup.addresses();
+    if (!addresses && optional) return {};
+    if (!addresses) return fail_lookup(address, options, addresses.error());
+    const addrinfo* const found = *addresses;
     for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
         bool is_repeated = false;  // as /etc/hosts may have it
         for (const addrinfo* before = found; before != each; before = before->ai_next)

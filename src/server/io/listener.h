@@ -21,6 +21,8 @@ struct sockaddr_storage;
 
 namespace torc {
 
+class NameLookup;
+
 class Listener {
   public:
     struct Options {
@@ -42,7 +44,8 @@ class Listener {
     Listener(asio::io_context& context, Accepted accepted, std::function<int()> keepalive_seconds);
     ~Listener();
 
-    /// Binds everything. The error names the address and what to do.
+    /// Binds everything. The error names the address and what to do. This and move() wait for the lookup of
+    /// names, and fail if SIGTERM or SIGINT arrives meanwhile.
     Result<void> open(const Options& options);
     void start();
     /// Other addresses or another port for TCP; with an error the old ones are open again. Connections that
@@ -55,9 +58,12 @@ class Listener {
 
   private:
     struct Door;
+    /// One finished lookup for each entry of Options::bind, or none without TCP.
+    using Lookups = std::vector<std::shared_ptr<const NameLookup>>;
 
-    Result<void> open_all_tcp(const Options& options);
-    Result<void> open_tcp(const std::string& address, const Options& options);
+    static Result<Lookups> look_up(const Options& options);
+    Result<void> open_all_tcp(const Options& options, const Lookups& lookups);
+    Result<void> open_tcp(const std::string& address, const NameLookup& lookup, const Options& options);
     Result<void> open_tcp_address(const addrinfo& address, bool optional, const Options& options);
     void close_tcp();
     bool has_open_doors() const;
@@ -71,6 +77,7 @@ class Listener {
     std::function<int()> keepalive_seconds_;
     std::list<Door> doors_;
     Options opened_;
+    Lookups lookups_;  // of opened_
     bool started_ = false;
 };
 

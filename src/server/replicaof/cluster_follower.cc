@@ -134,12 +134,14 @@ Result<bool> ClusterFollower::cluster_has_keys() {
             fmt::join(following, ", ")));
 }
 
-LiveImport::Options ClusterFollower::import_options() const {
+LiveImport::Options ClusterFollower::import_options() {
     const Config& config = node_.config();
     const auto number = [&config](const char* name) { return std::atoi(config.text(name).c_str()); };
     const std::string source = fmt::format("{}:{}", primary_.host, primary_.port);
-    const auto connect_source = [this](const std::string& node) {
-        return connect_to({node, tls_(), primary_.host});
+    const auto connect_source = [this](const std::string& node) -> Result<ServerSocket> {
+        alarm_.wait(std::chrono::milliseconds(0));  // it may still ring for the change that led here
+        if (is_outdated_.load()) return fail(ErrorKind::io, "replication was stopped or reconfigured");
+        return connect_to({node, tls_(), primary_.host}, ServerSocket::kNoTimeout, &alarm_);
     };
     const auto login = [&config] { return Login{config.text("masteruser"), config.text("masterauth")}; };
     const auto connect_node = [this, source](const std::string&) {

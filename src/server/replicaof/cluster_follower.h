@@ -45,7 +45,7 @@ class ClusterFollower final : private LiveImport::Owner {
     void update_primary();
     Result<void> follow();
     Result<bool> cluster_has_keys();
-    LiveImport::Options import_options() const;
+    LiveImport::Options import_options();
     std::string notes_path() const;
     void forget_position();
 

@@ -69,8 +69,12 @@ Result<void> SourceLink::connect() {
     const auto timeout = std::chrono::seconds(std::atoi(place_.node.config().text("repl-timeout").c_str()));
     place_.node.following().report(primary_.number,
                                    [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::connecting; });
+    // The alarm may still ring for the change that led to this link, and would interrupt the lookup.
+    place_.alarm.wait(std::chrono::milliseconds(0));
+    if (!is_wanted()) return {};
     auto made = ServerSocket::connect(primary_.host, std::to_string(primary_.port),
                                       {place_.tls, primary_.host, timeout, &place_.alarm});
+    if (!is_wanted()) return {};
     if (!made) return fail(made.error());
     made->set_timeout(kPrimaryWriteTimeout);
     source_.emplace(std::move(*made));
