@@ -102,6 +102,7 @@ spec:
           command: [/bin/bash, -ec]
           args:
             - |
+              set -o pipefail
               # Resident memory stays within 1.25 x maxmemory + 30 MB. Above 480 MB, three quarters of the limit ensure that.
               ((MEMORY_MB >= 110)) || { echo "The memory limit must be at least 110Mi" >&2; exit 1; }
               maxmemory=$((MEMORY_MB > 480 ? MEMORY_MB * 3 / 4 : (MEMORY_MB - 30) * 4 / 5))mb
@@ -109,17 +110,20 @@ spec:
               # are written as \xNN, since they may contain quotes or blanks.
               escaped() { printf %s "$1" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g'; }
               : "${REDISCLI_AUTH:?is empty}" "${CLUSTER_SECRET:?is empty}"
+              # Bash would ignore a command that fails inside the text below, and the server would get an empty password.
+              password=$(escaped "$REDISCLI_AUTH")
+              cluster_secret=$(escaped "$CLUSTER_SECRET")
               exec torc-server --dir /data - <<END
               maxmemory $maxmemory
               io-threads 2
               http-port 9121
               http-bind * -::*
-              requirepass "$(escaped "$REDISCLI_AUTH")"
+              requirepass "$password"
               cluster-announce-ip $POD_IP
               cluster-announce-hostname $HOSTNAME.torc-nodes
               cluster-enabled yes
               cluster-port 16379
-              cluster-secret "$(escaped "$CLUSTER_SECRET")"
+              cluster-secret "$cluster_secret"
               cluster-seeds torc-0.torc-nodes:16379,torc-1.torc-nodes:16379,torc-2.torc-nodes:16379
               replication-factor 3
               END
@@ -145,11 +149,14 @@ spec:
             httpGet: {path: /health, port: http}
             periodSeconds: 5
             failureThreshold: 120
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: {path: /health, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A hung server answers neither the preStop hook nor SIGTERM, so it doesn't get the pod's hour.
+            terminationGracePeriodSeconds: 30
           # Fails until a restarted node has caught up, so an update waits before it stops the next pod.
           readinessProbe:
             httpGet: {path: /ready, port: http}

@@ -34,6 +34,7 @@ torc_test(NAME process.script_limits LABELS process TIMEOUT 240 COMMAND ${python
 torc_test(NAME process.access LABELS process TIMEOUT 120 ALSO asan tsan COMMAND ${python} ${here}/server/access_test.py ${server})
 torc_test(NAME process.tls LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ${python} ${here}/server/tls_test.py ${server} ${tool})
 torc_test(NAME process.machine_limits LABELS process TIMEOUT 180 COMMAND ${python} ${here}/server/machine_limits_test.py ${server})
+torc_test(NAME process.slow_names LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ${python} ${here}/server/slow_names_test.py ${server})
 torc_test(NAME process.concurrency LABELS process TIMEOUT 600 ALSO tsan COMMAND concurrency_process_test ENVIRONMENT ${server_path})
 torc_test(NAME process.robustness LABELS process TIMEOUT 600 ALSO asan COMMAND robustness_process_test ENVIRONMENT ${server_path})
 
@@ -281,7 +282,7 @@ torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND ${python} ${he
 torc_test(FULL NAME process.profiled_package LABELS process TIMEOUT 5400 COMMAND sh -c "cd '${CMAKE_SOURCE_DIR}' && scripts/release && ${python} tests/integration/operations/package_test.py \"$PWD/build/profiled\" && ${python} tests/integration/operations/release_test.py build/dist")
 torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND ${python} ${here}/operations/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
 set(kubernetes_test ${python} ${here}/operations/kubernetes_test.py ${server} ${tool})
-torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernetes_test} -k volume -k caught_up)
+torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernetes_test} -k volume -k caught_up -k hung -k start_script)
 torc_test(FULL NAME process.kubernetes_all LABELS process TIMEOUT 400 COMMAND ${kubernetes_test})
 torc_test(FULL NAME process.helm LABELS process TIMEOUT 2400 COMMAND ${python} ${here}/operations/helm_test.py ${server} ${tool})
 # Each without its option for more: a few types, the shortest load.

@@ -14,6 +14,7 @@ import pathlib
 import sys
 import tempfile
 import threading
+import time
 import unittest
 
 from control_plane import CORE, SOURCE, ControlPlane
@@ -27,6 +28,7 @@ SERVER = TOOL = None
 CHART, MANIFEST = SOURCE / "packaging/helm/torc", SOURCE / "conf/kubernetes.yaml"
 PATIENCE_SECONDS = 240
 WAIT = ("--wait", f"--timeout={PATIENCE_SECONDS}s")
+UPGRADE = ("upgrade", "--reset-then-reuse-values", "torc", CHART)
 TLS = ("--tls", "--cacert", "/tls/ca.crt", "--cert", "/tls/tls.crt", "--key", "/tls/tls.key")
 BACKUP_CLAIM = """
 apiVersion: v1
@@ -134,6 +136,23 @@ class Site:
     def uninstall(self):
         self.helm("uninstall", "torc")
         eventually("the pods are gone", lambda: not self.runner.pods)
+
+    def hook_log(self):
+        return "".join(log.read_text() for log in self.root.glob("torc-prepare-*.log"))
+
+    def replicas(self):
+        return int(self.kubectl("get", "statefulset", "torc", "-o=jsonpath={.spec.replicas}"))
+
+    @contextlib.contextmanager
+    def waiting_hook(self, message, *helm_arguments):
+        """Runs Helm until its hook has printed `message`, then the body, and then Helm to its end."""
+        before = self.hook_log().count(message)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            helm = pool.submit(self.helm, *helm_arguments, *WAIT)
+            eventually(f"the hook says '{message}'", lambda: helm.done() or self.hook_log().count(message) > before)
+            assert not helm.done(), f"Helm has ended: {helm.result()}"
+            yield
+            helm.result()
 
     def settle_log(self):
         return "".join(pod.log.read_text() for pod in list(self.runner.pods.values()) if "settle" in pod.name)
@@ -297,10 +316,79 @@ class Chart(unittest.TestCase):
         site.kubectl("delete", "pod", "torc-3")
         with self.assertRaisesRegex(AssertionError, "pre-upgrade"):
             site.deploy("replicas=3", options=["--timeout=15s"])
-        self.assertEqual(site.kubectl("get", "statefulset", "torc", "-o=jsonpath={.spec.replicas}"), "4")
+        self.assertEqual(site.replicas(), 4)
         site.runner.held = set()
         site.deploy("replicas=3")
         site.check_cluster(3)
+
+    @on_site()
+    def test_no_pod_is_removed_while_names_do_not_resolve(self, site):
+        site.deploy("replicas=5")
+        site.write(200)
+        site.runner.unresolved = ("",)
+        with site.waiting_hook("Name or service not known", *UPGRADE, "--set=replicas=3"):
+            time.sleep(3)
+            self.assertEqual(site.replicas(), 5)
+            site.runner.unresolved = ()
+        site.check_cluster(3)
+
+        # The hook of a rollback was rendered for three pods, and only the release's own names fail.
+        site.deploy("replicas=4")
+        site.runner.unresolved = ("torc",)
+        with site.waiting_hook("torc-3 can't be drained", "rollback", "torc"):
+            self.assertEqual(site.replicas(), 4)
+            site.runner.unresolved = ()
+        site.check_cluster(3)
+
+    @on_site()
+    def test_an_upgrade_can_repair_a_cluster_that_is_down(self, site):
+        site.runner.held = {f"torc-{number}" for number in range(3)}
+        site.deploy(options=())
+        site.runner.unresolved = ("",)
+        with site.waiting_hook("DNS doesn't work", *UPGRADE, "--set=image.tag=next"):
+            site.runner.unresolved = ()
+            eventually("the hook goes ahead", lambda: "removes no pod" in site.hook_log())
+            site.runner.held = set()
+        site.check_cluster(3)
+
+    @on_site()
+    def test_an_upgrade_stops_no_second_pod(self, site):
+        def stop(name):
+            site.runner.held = {name}
+            site.kubectl("delete", "pod", name)
+
+        def set_strategy(**strategy):
+            site.kubectl("patch", "statefulset", "torc", "-p", json.dumps({"spec": {"updateStrategy": strategy}}))
+        site.deploy()
+        site.write(100)
+        stop("torc-0")
+        running = {site.pod(1).uid, site.pod(2).uid}
+        site.deploy("backup.keep=8d", options=["--timeout=60s"])  # restarts no pod
+        with site.waiting_hook("torc-0 is down", *UPGRADE, "--set=image.tag=second"):
+            self.assertEqual(site.call(1, "SET", "key", "value"), b"OK")
+            self.assertEqual({site.pod(1).uid, site.pod(2).uid}, running)
+            site.runner.held = set()
+        site.check_cluster(3)
+
+        # The update begins with the last pod, so it can repair that one.
+        stop("torc-2")
+        site.deploy("image.tag=third", options=["--timeout=60s"])
+        site.runner.held = set()
+        site.kubectl("rollout", "status", "statefulset/torc", f"--timeout={PATIENCE_SECONDS}s")
+
+        # The manual's way to give new values to any other pod.
+        stop("torc-0")
+        set_strategy(type="OnDelete", rollingUpdate=None)
+        site.deploy("image.tag=fourth", options=["--no-hooks"])
+        site.kubectl("delete", "pod", "torc-0")
+        site.runner.held = set()
+        site.check_cluster(3)
+        self.assertEqual([site.pod(number).container["image"] for number in range(3)],
+                         ["torc:fourth", "torc:third", "torc:third"])
+        set_strategy(type="RollingUpdate")
+        site.deploy()
+        site.check_cluster(3)
+        self.assertEqual({site.pod(number).container["image"] for number in range(3)}, {"torc:fourth"})
 
     @on_site()
     def test_the_values_of_a_failed_upgrade_have_no_later_effect(self, site):

@@ -6,6 +6,7 @@ folder in the place of /data. Needs root.
 
 usage: kubernetes_test.py TORC_SERVER TORC
 """
+import contextlib
 import http.client
 import os
 import pathlib
@@ -20,6 +21,7 @@ import unittest
 import yaml
 
 from harness.client import Client, ErrorReply, Gone, as_map
+from harness.name_server import NameServer
 from harness.network import Network
 from harness.node import die_with_parent
 from harness.wait import wait_for
@@ -27,6 +29,7 @@ from harness.wait import wait_for
 BIN = None  # the folders of the two programs, for PATH
 MANIFEST = pathlib.Path(__file__).resolve().parents[3] / "conf/kubernetes.yaml"
 SECRETS = {"password": "pass word \"'\\ $HOME `x`", "cluster-secret": "s3cret\nport 1"}
+SLOW_DNS_SECONDS = 1.2
 WITH_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"'
 
 
@@ -41,6 +44,7 @@ class Pod:
         self.hosts, self.volume, self.log = root / "hosts", root / self.name, root / f"{self.name}.log"
         self.container = stateful_set()["template"]["spec"]["containers"][0]
         self.place = self.process = None
+        self.resolver = ["unshare", "--mount", "sh", "-c", WITH_HOSTS, self.hosts]
 
     def command(self, words):
         environment = {"PATH": f"{BIN}:{os.environ['PATH']}", "HOSTNAME": self.name}
@@ -48,7 +52,7 @@ class Pod:
         for variable in self.container["env"]:
             secret = variable["valueFrom"].get("secretKeyRef")
             environment[variable["name"]] = SECRETS[secret["key"]] if secret else fields[variable["name"]]
-        return {"args": [*self.place.prefix, "unshare", "--mount", "sh", "-c", WITH_HOSTS, self.hosts, *words],
+        return {"args": [*self.place.prefix, *self.resolver, *words],
                 "env": environment, "preexec_fn": die_with_parent}
 
     def start(self):
@@ -112,6 +116,7 @@ class Kubernetes(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="torc-pods-")))
         self.network = Network()
         self.addCleanup(self.network.close)
+        self.names = None  # a slow NameServer in the place of /etc/hosts
         self.pods = [Pod(self.root, number) for number in range(stateful_set()["replicas"])]
         self.addCleanup(lambda: [pod.kill() for pod in self.pods])
 
@@ -120,6 +125,10 @@ class Kubernetes(unittest.TestCase):
             pod.place = self.network.place()
         running = [pod for pod in self.pods if pod in pods or (pod.process and pod.process.poll() is None)]
         (self.root / "hosts").write_text("".join(f"{pod.place.host} {pod.name}.torc-nodes\n" for pod in running))
+        if self.names:
+            for pod in pods:
+                self.names.set(f"{pod.name}.torc-nodes", pod.place.host, SLOW_DNS_SECONDS)
+                pod.resolver = self.names.prefix
         for pod in pods:
             pod.start()
 
@@ -203,6 +212,32 @@ class Kubernetes(unittest.TestCase):
         self.start(*self.pods[1:])
         self.wait_ready(*self.pods[1:])
         self.write(self.pods[1], 10, 10)
+
+    def test_all_pods_restart_with_slow_dns(self):
+        self.found()
+        for pod in self.pods:
+            pod.kill()
+        self.names = self.enterContext(contextlib.closing(NameServer(self.root)))
+        self.start(*self.pods)
+        self.wait_ready(*self.pods)
+
+    def test_probes_kill_a_hung_server_within_two_minutes(self):
+        pod = stateful_set()["template"]["spec"]
+        startup, liveness = (pod["containers"][0][name] for name in ("startupProbe", "livenessProbe"))
+
+        def grace(probe):
+            return probe.get("terminationGracePeriodSeconds", pod["terminationGracePeriodSeconds"])
+        noticed = liveness["periodSeconds"] * liveness["failureThreshold"] + liveness["timeoutSeconds"]
+        self.assertLessEqual(noticed + grace(liveness), 120)
+        self.assertLessEqual(grace(startup), 120)
+        self.assertGreaterEqual(pod["terminationGracePeriodSeconds"], 3600, "a planned stop may have to finish a drain")
+
+    def test_a_start_script_that_fails_starts_no_server(self):
+        pod = self.pods[0]
+        pod.container["args"] = ["od() { return 1; }\n" + pod.container["args"][0]]
+        self.start(pod)
+        self.assertEqual(pod.process.wait(20), 1)
+        self.assertEqual(list(pod.volume.iterdir()), [])
 
     def test_pre_stop_waits_for_a_drain_but_not_for_a_join(self):
         self.found()

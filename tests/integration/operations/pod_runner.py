@@ -48,7 +48,8 @@ class Pod:
         self.api.request("POST", f"{self.path}/binding", {"metadata": {"name": self.name}, "target": {"name": "node"}})
         self.variables = {"PATH": "/programs:/usr/bin:/usr/sbin", "HOSTNAME": self.name}
         for variable in self.container["env"]:
-            self.variables[variable["name"]] = self._value(variable)
+            if (value := self._value(variable)) is not None:
+                self.variables[variable["name"]] = value
         self.entry_script = self._make_root()
         words = self.container["command"] + self.container["args"]
         self.process = self._start([expand(word, self.variables) for word in words])
@@ -59,6 +60,9 @@ class Pod:
                 return expand(variable["value"], self.variables)
             case {"secretKeyRef": {"name": name, "key": key}}:
                 return self.api.secret(name)[key]
+            case {"configMapKeyRef": {"name": name, "key": key, "optional": True}}:
+                config_map = self.api.request("GET", f"{CORE}/configmaps/{name}")
+                return config_map and config_map["data"].get(key)
             case {"fieldRef": {"fieldPath": "status.podIP"}}:
                 return self.address
             case {"fieldRef": {"fieldPath": "metadata.labels['topology.kubernetes.io/zone']"}}:
@@ -159,11 +163,12 @@ class Pod:
 
 
 class PodRunner:
-    """`pods` has the started pods by name. Pods whose names are in `held` stay pending."""
+    """`pods` has the started pods by name. Pods whose names are in `held` stay pending. Names that begin with
+    one of the texts in `unresolved` don't resolve."""
 
     def __init__(self, root, api, network, programs, ipv6):
         self.root, self.api, self.network, self.ipv6 = root, api, network, ipv6
-        self.pods, self.held, self.unclean_stops = {}, set(), []
+        self.pods, self.held, self.unresolved, self.unclean_stops = {}, set(), (), []
         (root / "programs").mkdir()
         for program in programs:
             shutil.copy(program, root / "programs")
@@ -197,13 +202,14 @@ class PodRunner:
         return all(claim and "deletionTimestamp" not in claim["metadata"] for claim in claims)
 
     def _publish_names(self):
-        lines = []
+        names = [("kubernetes.default.svc", "127.0.0.1")]
         for piece in self.api.endpoint_slices():
             service = piece["metadata"]["labels"]["kubernetes.io/service-name"]
             for endpoint in piece["endpoints"] or []:
                 name = f"{endpoint['hostname']}.{service}" if "hostname" in endpoint else service
                 if endpoint["conditions"]["ready"]:
-                    lines.append(f"{endpoint['addresses'][0]} {name} {name}.default.svc\n")
+                    names.append((f"{name} {name}.default.svc", endpoint["addresses"][0]))
+        lines = [f"{address} {name}\n" for name, address in names if not name.startswith(self.unresolved)]
         (self.root / "hosts").write_text("".join(lines))
         (self.root / "hosts").replace(self.root / "etc/hosts")
 

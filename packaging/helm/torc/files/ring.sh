@@ -1,15 +1,19 @@
 #!/bin/bash
 # Brings the ring in line with the chart's values. It talks only to the nodes, and every step is safe to repeat.
 #
-#   ring.sh prepare [TLS_OPTION...]   before Helm changes the StatefulSet: drains the pods that will be removed
+#   ring.sh prepare [TLS_OPTION...]   before Helm changes the StatefulSet: drains the pods that will be removed, and
+#                                     waits until the others can be restarted one by one
 #   ring.sh settle [TLS_OPTION...]    while the pods start: founds the cluster, waits until all have joined, and idles
 set -euo pipefail
 : "${NAME:?}" "${REPLICAS:?}" "${SHARD_KEYS:?}" "${CLUSTER_COMMAND_PORT:?}"
 step=$1
 tls=("${@:2}")
-mapfile -t pods < <(seq 0 $((REPLICAS - 1)))
+pods=()
+while ((${#pods[@]} < REPLICAS)); do pods+=("${#pods[@]}"); done
 
 host() { echo "$NAME-$1.$NAME-nodes"; }
+
+resolves() { getent hosts "$1" >/dev/null; }
 
 ask() { # ask POD COMMAND...
     local port=6379
@@ -19,16 +23,19 @@ ask() { # ask POD COMMAND...
 
 ring_field() { ask "$1" TORC.RING | sed -n "/^$2\$/{n;p}"; } # ring_field POD FIELD
 
-# Prints a line for each node that a pod knows: its pod number, id, state, place in the ring, and 1 for the pod itself.
-# A node that has no ring yet is `waiting`. Nodes that aren't pods of this release are left out.
+# Prints a line for each node that a pod knows: its pod number, id, state, place in the ring, 1 for the pod itself, and
+# the number of shards on which it is catching up. A node that has no ring yet is `waiting`. Nodes that aren't pods of
+# this release are left out. Fails unless the pod lists itself.
 nodes() { # nodes POD
     ask "$1" TORC.MEMBERS | awk -v name="$NAME" '
         NR % 2 { field = $0; next }
         { node[field] = $0 }
-        field == "epoch" && node["hostname"] ~ "^" name "-[0-9]+[.]" name "-nodes" {
-            place = node["ring"] == "outside" && $0 == 0 ? "waiting" : node["ring"]
-            print int(substr(node["hostname"], length(name) + 2)), node["id"], node["state"], place, node["self"]
-        }'
+        field == "unsettled-shards" && node["hostname"] ~ "^" name "-[0-9]+[.]" name "-nodes" {
+            place = node["ring"] == "outside" && node["epoch"] == 0 ? "waiting" : node["ring"]
+            print int(substr(node["hostname"], length(name) + 2)), node["id"], node["state"], place, node["self"], $0
+            has_self += node["self"]
+        }
+        END { exit !has_self }'
 }
 
 place_of() { nodes "$1" | awk '$5 { print $4 }'; }
@@ -89,17 +96,19 @@ settle() {
     exec sleep infinity
 }
 
-first_member() {
-    local pod
-    for pod in "${pods[@]}"; do
-        [ "$(place_of "$pod")" = member ] && echo "$pod" && return
+# Sets `member` to a pod that is in the ring, and `known` to the nodes that it knows, the last pod first. Only a member
+# can say who else is in the ring: a pod that has just lost its volume knows nobody.
+ask_a_member() {
+    for member in "${pods[@]}"; do
+        known=$(nodes "$member" | sort -rn) && [[ $known == *" member 1 "* ]] && return
     done
+    return 1
 }
 
 # Succeeds once no pod that will be removed is in the ring, about to join it, or still has hints to deliver.
-drain_last_pods() { # drain_last_pods MEMBER
-    local known pod state place status=0
-    known=$(nodes "$1" | sort -rn) || return
+drain_last_pods() {
+    local pod state place status=0
+    ask_a_member || return
     while read -r pod _ state place _; do
         ((pod >= REPLICAS)) || continue
         [[ ! "$state $place" =~ (down|left)\ (outside|waiting) ]] || continue
@@ -109,20 +118,58 @@ drain_last_pods() { # drain_last_pods MEMBER
     return "$status"
 }
 
+# A rolling update goes from the last pod to the first. It waits for each pod that it has replaced, but doesn't look at
+# those with lower numbers. So it stops a second pod unless all pods that are down come first in its order.
+can_restart_pods() {
+    local pod state place unsettled running=
+    ask_a_member || return
+    while read -r pod _ state place _ unsettled; do
+        [[ $pod -lt $REPLICAS && $place != outside && $place != waiting ]] || continue
+        # The member notices a failure only after some seconds, so the pod must also answer.
+        if [ -n "$running" ] && ! { [ "$state $unsettled" = "alive 0" ] && ask "$pod" PING >/dev/null; }; then
+            echo "$NAME-$pod is down or catching up, and the update would stop $NAME-$running too" >&2
+            return 1
+        fi
+        [ "$state" = down ] || running=${running:-$pod}
+    done <<<"$known"
+}
+
+# The upgrade may be the remedy for a cluster that is down, or may switch TLS, so it can go ahead although no member
+# answers. That needs evidence that the ring needs no change first, which a failed lookup alone is not.
+check_that_no_member_is_needed() {
+    local before=${APPLIED_REPLICAS:-${FOUND_REPLICAS:-$REPLICAS}}
+    if ! resolves kubernetes.default.svc; then
+        echo "No member answers, and DNS doesn't work in this pod: kubernetes.default.svc doesn't resolve."
+    elif ((before > REPLICAS)) || resolves "$(host "$REPLICAS")"; then
+        echo "No member answers, so $NAME-$REPLICAS can't be drained. Repair the cluster before you lower replicas."
+    elif ((before < REPLICAS)) && [ "$SHARD_KEYS" = false ]; then
+        echo "No member answers, so new pods could get keys. Repair the cluster before you raise replicas."
+    else
+        return 0
+    fi >&2
+    return 1
+}
+
 prepare() {
-    local member holders factor
-    if ! member=$(first_member); then
-        # The upgrade may be the remedy for a cluster that is down, so it goes ahead unless it would remove a pod.
-        getent hosts "$(host "$REPLICAS")" >/dev/null || return 0
-        echo "No member answers, so $NAME-$REPLICAS can't be drained. Repair the cluster before you lower replicas." >&2
-        return 1
+    local member known holders factor coordinators deadline=$((SECONDS + 20))
+    echo "Looking for a member of the cluster"
+    until ask_a_member; do
+        sleep 2
+        ((SECONDS >= deadline)) || continue
+        check_that_no_member_is_needed
+        # DNS may have come back since the last attempt.
+        ask_a_member || { echo "No member answers, and the upgrade removes no pod"; return 0; }
+    done
+    repeat "Draining any pods from $NAME-$REPLICAS on" drain_last_pods
+    if [ "${CHECKSUM:-unknown}" != "${APPLIED_CHECKSUM:-}" ]; then
+        repeat "Waiting until the pods can be restarted one by one" can_restart_pods
     fi
-    repeat "Draining any pods from $NAME-$REPLICAS on" drain_last_pods "$member"
     [ "$SHARD_KEYS" = false ] || return 0
     # This must precede new pods, which would otherwise get keys. A ring that is sharded already stays as it is.
     holders=$(nodes "$member" | grep -c ' member ')
     factor=$(ring_field "$member" replication-factor)
-    if ((holders <= factor)) && [ "$(ring_field "$member" coordinators)" != one ]; then
+    coordinators=$(ring_field "$member" coordinators)
+    if ((holders <= ${factor:?})) && [ "$coordinators" != one ]; then
         ask "$member" TORC.RING COORDINATORS ONE
     fi
 }

@@ -12,6 +12,12 @@
 {{ if gt (int .Values.replicas) 1 }}true{{ end }}
 {{- end }}
 
+{{/* Changes whenever an upgrade restarts the nodes. */}}
+{{- define "torc.checksum" -}}
+{{- $statefulSet := include (print .Template.BasePath "/statefulset.yaml") . | fromYaml -}}
+{{ toJson $statefulSet.spec.template | sha256sum }}
+{{- end }}
+
 {{- define "torc.labels" -}}
 {app: {{ include "torc.name" . }}, app.kubernetes.io/name: torc, app.kubernetes.io/instance: {{ quote .Release.Name }}}
 {{- end }}

@@ -20,6 +20,19 @@ containers:
       - {name: SHARD_KEYS, value: {{ quote .Values.cluster.shardKeys }}}
       - {name: CLUSTER_COMMAND_PORT, value: {{ ternary 7379 6379 .Values.cluster.clientPort | quote }}}
       {{- include "torc.passwordVariable" . | nindent 6 }}
+      {{- if eq $step "prepare" }}
+      - {name: CHECKSUM, value: {{ include "torc.checksum" . | quote }}}
+      - name: APPLIED_CHECKSUM
+        valueFrom:
+          configMapKeyRef: {name: {{ include "torc.name" . }}-applied, key: checksum, optional: true}
+      - name: APPLIED_REPLICAS
+        valueFrom:
+          configMapKeyRef: {name: {{ include "torc.name" . }}-applied, key: replicas, optional: true}
+      {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "torc.name" .) }}
+      # For a release that lacks that ConfigMap.
+      - {name: FOUND_REPLICAS, value: {{ quote .spec.replicas }}}
+      {{- end }}
+      {{- end }}
     {{- if eq $step "settle" }}
     startupProbe:
       exec: {command: [test, -e, /tmp/settled]}

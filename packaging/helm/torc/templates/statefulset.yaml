@@ -82,11 +82,14 @@ spec:
             httpGet: {path: /health, port: http}
             periodSeconds: 5
             failureThreshold: 120
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: {path: /health, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A hung server answers neither the preStop hook nor SIGTERM, so it doesn't get the pod's hour.
+            terminationGracePeriodSeconds: 30
           # Fails until a restarted node has caught up, so an update waits before it stops the next pod.
           readinessProbe:
             httpGet: {path: /ready, port: http}
