@@ -370,6 +370,13 @@ class Chart(unittest.TestCase):
             site.runner.held = set()
         site.check_cluster(3)
 
+        # The hook asks the first pod, which takes the others for down while it is cut off.
+        site.pod(0).place.rule([site.pod(1).place, site.pod(2).place], "drop")
+        eventually("the pod is alone", lambda: str(site.call(0, "TORC.MEMBERS")).count("b'down'") == 2)
+        with site.waiting_hook("cut off", *UPGRADE, "--set=image.tag=between"):
+            site.pod(0).place.clear()
+        site.check_cluster(3)
+
         # The update begins with the last pod, so it can repair that one.
         stop("torc-2")
         site.deploy("image.tag=third", options=["--timeout=60s"])

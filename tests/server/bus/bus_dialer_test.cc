@@ -166,10 +166,12 @@ TEST(BusDialer, WhereNobodyListensTheFailureSaysWhatToLookAt) {
 TEST(BusDialer, ANameThatNobodyKnowsIsAFailure) {
     HandLoop loop;
     std::string failure;
+    // The resolver refuses an empty label without asking a name server, which might be slow.
     const auto greeting = BusGreeting::call(
-        loop, {"no-such-host.invalid", 1}, 2, kControlLane, [] { return BusIdentity{1, 7, ""}; },
+        loop, {"no-such-host..invalid", 1}, 2, kControlLane, [] { return BusIdentity{1, 7, ""}; },
         [&](BusGreeting::Outcome outcome) { failure = outcome.failure; });
     EXPECT_TRUE(loop.turn_until([&] { return !failure.empty(); }));
+    EXPECT_THAT(failure, testing::StartsWith("its name could not be resolved"));
 }
 
 }  // namespace

@@ -121,16 +121,17 @@ drain_last_pods() {
 # A rolling update goes from the last pod to the first. It waits for each pod that it has replaced, but doesn't look at
 # those with lower numbers. So it stops a second pod unless all pods that are down come first in its order.
 can_restart_pods() {
-    local pod state place unsettled running=
+    local pod state place unsettled answer running=
     ask_a_member || return
     while read -r pod _ state place _ unsettled; do
         [[ $pod -lt $REPLICAS && $place != outside && $place != waiting ]] || continue
-        # The member notices a failure only after some seconds, so the pod must also answer.
-        if [ -n "$running" ] && ! { [ "$state $unsettled" = "alive 0" ] && ask "$pod" PING >/dev/null; }; then
-            echo "$NAME-$pod is down or catching up, and the update would stop $NAME-$running too" >&2
+        # The member's view isn't enough: it notices a failure only after some seconds, and may itself be cut off.
+        answer=$(ask "$pod" PING) || answer=none
+        if [[ -n $running && "$state $unsettled $answer" != "alive 0 PONG" ]]; then
+            echo "$NAME-$pod is down, cut off or catching up, and the update would stop $NAME-$running too" >&2
             return 1
         fi
-        [ "$state" = down ] || running=${running:-$pod}
+        [ "$state $answer" = "down none" ] || running=${running:-$pod}
     done <<<"$known"
 }
 
