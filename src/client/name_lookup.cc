@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <netdb.h>
+#include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
 
@@ -75,6 +76,13 @@ std::shared_ptr<const NameLookup> NameLookup::start(const std::string& host, con
 
 NameLookup::~NameLookup() {
     if (found_ != nullptr) ::freeaddrinfo(found_);
+}
+
+bool NameLookup::wait(int interrupt_fd) const {
+    pollfd both[] = {{fd(), POLLIN, 0}, {interrupt_fd, POLLIN, 0}};
+    while (!is_done())
+        if (::poll(both, 2, -1) > 0) break;
+    return is_done();
 }
 
 Result<const addrinfo*> NameLookup::addresses() const {

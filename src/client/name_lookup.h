@@ -36,6 +36,8 @@ class NameLookup {
     bool is_done() const { return is_done_.load(); }
     /// Becomes readable when the lookup is done. Poll it only after is_done() was false, and never read it.
     int fd() const { return done_fd_.get(); }
+    /// Blocks until the lookup is done, or returns false once `interrupt_fd` is readable. That may be -1.
+    bool wait(int interrupt_fd) const;
     /// Requires is_done(). Returns a list of at least one address for TCP, which lives as long as this
     /// object, or ErrorKind::not_found. The error doesn't name the host.
     Result<const addrinfo*> addresses() const;

@@ -27,15 +27,6 @@ std::unexpected<Error> connection_lost(std::string_view why) {
     return fail(ErrorKind::io, fmt::format("the connection was lost: {}", why));
 }
 
-Result<const addrinfo*> await_addresses(const NameLookup& lookup, const Alarm* alarm) {
-    while (!lookup.is_done()) {
-        pollfd both[] = {{lookup.fd(), POLLIN, 0}, {alarm != nullptr ? alarm->fd() : -1, POLLIN, 0}};
-        if (::poll(both, 2, -1) > 0 && !lookup.is_done())
-            return fail(ErrorKind::io, "the lookup of its name was interrupted");
-    }
-    return lookup.addresses();
-}
-
 }  // namespace
 
 Alarm::Alarm() : fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
@@ -73,7 +64,9 @@ Result<ServerSocket> connect_to(const ServerAddress& address, ServerSocket::Time
 Result<ServerSocket> ServerSocket::connect(const std::string& host, const std::string& port,
                                            const ConnectOptions& options) {
     const auto lookup = NameLookup::start(host, port);
-    const auto found = await_addresses(*lookup, options.alarm);
+    if (!lookup->wait(options.alarm != nullptr ? options.alarm->fd() : -1))
+        return fail(ErrorKind::io, "the lookup of its name was interrupted");
+    const auto found = lookup->addresses();
     if (!found) return fail(found.error());
     int error = 0;
     for (const addrinfo* one = *found; one != nullptr; one = one->ai_next) {

@@ -1,6 +1,7 @@
 #include "server/io/lookup_wait.h"
 
 #include <fcntl.h>
+#include <sys/signalfd.h>
 
 #include <cerrno>
 #include <csignal>
@@ -23,18 +24,13 @@ Result<void> watch_lookup(const NameLookup& lookup, Descriptor& done) {
 
 Result<void> await_lookup_or_stop_signal(const NameLookup& lookup) {
     if (lookup.is_done()) return {};
-    try {
-        asio::io_context context;
-        Descriptor done(context.get_executor());
-        if (auto watched = watch_lookup(lookup, done); !watched) return watched;
-        asio::signal_set signals(context, SIGTERM, SIGINT);
-        done.async_wait(Descriptor::wait_read, [](const IoError&) {});
-        signals.async_wait([](const IoError&, int) {});
-        context.run_one();
-    } catch (const boost::system::system_error& error) {  // no descriptor is left
-        return fail(ErrorKind::io, error.code().message());
-    }
-    if (!lookup.is_done()) return fail(ErrorKind::io, "a signal has interrupted the lookup of the name");
+    sigset_t stop_signals;
+    sigemptyset(&stop_signals);
+    for (const int signal : {SIGTERM, SIGINT}) sigaddset(&stop_signals, signal);
+    const OwnedFd signalled(::signalfd(-1, &stop_signals, SFD_CLOEXEC));
+    if (signalled.get() < 0) return fail(ErrorKind::io, std::strerror(errno));
+    if (!lookup.wait(signalled.get()))
+        return fail(ErrorKind::io, "a signal has interrupted the lookup of the name");
     return {};
 }
 

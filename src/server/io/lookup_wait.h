@@ -10,8 +10,8 @@ namespace torc {
 /// Opens `done`, which becomes readable when the lookup is done. Call it only after is_done() was false.
 Result<void> watch_lookup(const NameLookup& lookup, Descriptor& done);
 
-/// Blocks until the lookup is done. Fails if SIGTERM or SIGINT comes first. Every other asio::signal_set that
-/// has the signal still receives it.
+/// Blocks until the lookup is done. Fails if SIGTERM or SIGINT is pending first, and leaves that signal
+/// pending. The signals must be blocked in all threads.
 Result<void> await_lookup_or_stop_signal(const NameLookup& lookup);
 
 }  // namespace torc
