@@ -36,6 +36,7 @@ torc_test(NAME process.tls LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ${p
 torc_test(NAME process.machine_limits LABELS process TIMEOUT 180 COMMAND ${python} ${here}/server/machine_limits_test.py ${server})
 torc_test(NAME process.host LABELS process TIMEOUT 240 COMMAND ${python} ${here}/server/host_test.py ${server})
 torc_test(FULL NAME process.newer_directives LABELS process TIMEOUT 240 COMMAND ${python} ${here}/server/newer_directives_test.py ${server})
+torc_test(NAME process.slow_names LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ${python} ${here}/server/slow_names_test.py ${server})
 torc_test(NAME process.concurrency LABELS process TIMEOUT 600 ALSO tsan COMMAND concurrency_process_test ENVIRONMENT ${server_path})
 torc_test(NAME process.robustness LABELS process TIMEOUT 600 ALSO asan COMMAND robustness_process_test ENVIRONMENT ${server_path})
 
@@ -287,7 +288,7 @@ torc_test(FULL NAME process.profiled_package LABELS process TIMEOUT 5400 COMMAND
 torc_test(FULL NAME process.systemd LABELS process TIMEOUT 240 COMMAND ${python} ${here}/operations/systemd_test.py ${CMAKE_BINARY_DIR})
 torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND ${python} ${here}/operations/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
 set(kubernetes_test ${python} ${here}/operations/kubernetes_test.py ${server} ${tool})
-torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernetes_test} -k volume -k caught_up)
+torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernetes_test} -k volume -k caught_up -k hung -k start_script)
 torc_test(FULL NAME process.kubernetes_all LABELS process TIMEOUT 400 COMMAND ${kubernetes_test})
 torc_test(FULL NAME process.helm LABELS process TIMEOUT 2400 COMMAND ${python} ${here}/operations/helm_test.py ${server} ${tool})
 # Each without its option for more: a few types, the shortest load.
