@@ -115,6 +115,17 @@ Result<void> open_users(UserTable& users, Config& config) {
     return {};
 }
 
+/// As in Redis, `aclfile` and a line `user default` replace requirepass, which an operator may not expect.
+void warn_if_requirepass_is_replaced(const UserTable& users, const Config& config) {
+    const std::string password = config.text("requirepass");
+    const auto rules = users.find(kDefaultUser);
+    if (password.empty() || (rules->accepts(password) && !rules->needs_no_password())) return;
+    log_warning(
+        "requirepass is ignored{}. Set the password of the user default in {}",
+        rules->is_on() && rules->needs_no_password() ? ", and clients need no password" : "",
+        config.text("aclfile").empty() ? "the line `user default`, or remove that line" : "the aclfile");
+}
+
 Result<void> check_policies_against_ring(const ClusterCore& cluster, bool founds_linearizable) {
     const auto topology = cluster.topology();
     LinearizableKeys keys = topology->ring->state().linearizable;
@@ -352,6 +363,7 @@ Result<void> Node::open() {
     if (!renamed) return fail(renamed.error());
     core_->renamed = std::move(*renamed);
     if (auto users = open_users(core_->users, core_->config); !users) return users;
+    warn_if_requirepass_is_replaced(core_->users, core_->config);
     if (auto functions = parts_->faces.functions().open(); !functions) return functions;
     if (auto opened = open_cluster(); !opened) return opened;
     parts_->faces.clients().attach(*core_->store, core_->cluster.get());
@@ -533,6 +545,8 @@ Result<void> Node::open_cluster() {
     core_->shared_users = std::make_unique<SharedUsers>(core_->users, parts_->faces.clients(),
                                                         environment.disk, environment.clock, directory);
     if (auto opened = core_->shared_users->open(); !opened) return opened;
+    if (const auto stored = core_->shared_users->commit_with_configuration(); !stored)
+        log_warning("The configured users can't be stored: {}", stored.error().message);
     parts_->shared_functions = std::make_unique<SharedFunctions>(parts_->faces.functions(), environment.disk,
                                                                  environment.clock, directory);
     core_->shared_functions = parts_->shared_functions.get();

@@ -121,6 +121,7 @@ void load(Call& call) {
     for (const auto& [name, rules] : before)
         if (call.node.users().find(name) == nullptr) remove_connections(call, name);
     if (!loaded) return call.reply.error(fmt::format("ERR {}", loaded.error().message));
+    call.node.users().mark_as_configured();
     if (commit_users(call)) call.reply.ok();
 }
 
@@ -128,7 +129,9 @@ void save(Call& call) {
     const std::string path = users_file(call.node.config());
     if (path.empty()) return call.reply.error(kNoFile);
     const auto saved = call.node.users().save(path);
-    saved ? call.reply.ok() : call.reply.error(fmt::format("ERR {}", saved.error().message));
+    if (!saved) return call.reply.error(fmt::format("ERR {}", saved.error().message));
+    call.node.users().mark_as_configured();
+    if (commit_users(call)) call.reply.ok();
 }
 
 // ---- what users may do

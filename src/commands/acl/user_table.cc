@@ -113,6 +113,17 @@ void UserTable::set_default_password(std::string_view password) {
     put(kDefaultUser, std::move(rules));
 }
 
+void UserTable::mark_as_configured() {
+    const std::lock_guard guard(mutex_);
+    configured_.clear();
+    for (const auto& [name, rules] : users_) configured_.emplace(name, rules->describe());
+}
+
+std::map<std::string, std::string> UserTable::configured() const {
+    const std::lock_guard guard(mutex_);
+    return configured_;
+}
+
 // ---- connections
 
 void close_connections_of(Clients& clients, std::string_view user, uint64_t but_id) {

@@ -54,6 +54,11 @@ class UserTable {
     /// Sets `requirepass`, the only password of `default`. If it is empty, none is needed.
     void set_default_password(std::string_view password);
 
+    /// Notes that the configuration describes the users as they are now, because it was just read or written.
+    void mark_as_configured();
+    /// Returns the rules of each user at the last such call.
+    std::map<std::string, std::string> configured() const;
+
     /// Logs a new connection in as `default` if that user needs no password.
     void greet(ClientState& client) const;
     /// False when the name or the password is wrong, or the user is off.
@@ -92,6 +97,7 @@ class UserTable {
     mutable std::mutex mutex_;
     std::map<std::string, Rules, std::less<>> users_;
     std::set<std::string> changed_;
+    std::map<std::string, std::string> configured_;
     const Rules everything_ = std::make_shared<const AccessRules>(AccessRules::unrestricted());
     std::atomic<uint64_t> generation_{1};
     std::atomic<bool> allows_all_channels_{false};

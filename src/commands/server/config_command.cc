@@ -17,6 +17,7 @@
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
+#include "commands/persistence.h"
 
 namespace torc {
 namespace {
@@ -128,6 +129,11 @@ void rewrite(Call& call) {
         return call.reply.error(done.error().message);
     }
     log_notice("CONFIG REWRITE executed with success.");
+    if (!users_have_a_file && call.node.cluster() != nullptr) {
+        call.node.users().mark_as_configured();
+        if (const auto committed = call.node.persistence().commit_users(); !committed)
+            return call.reply.error(committed.error().message);
+    }
     call.reply.ok();
 }
 

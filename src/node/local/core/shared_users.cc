@@ -1,30 +1,245 @@
 #include "node/local/core/shared_users.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/hashing/sha.h"
 #include "base/io/log.h"
+#include "cluster/paxos/cluster_file.h"
 #include "commands/acl/user_table.h"
 
 namespace torc {
+namespace {
+namespace shared_users_cc {
+
+// An override is an entry of the map. Its name is "USER PART DIGEST", where DIGEST identifies the configured
+// value; no user's name has a space. Its text has the lines "override", the part's new rules, and the rules
+// that these replace. The first line is no ACL rule, so earlier releases pass the entry on without applying
+// it.
+constexpr std::string_view kOverrideMark = "override";
+constexpr std::string_view kPartNames[] = {"passwords", "permissions"};
+
+std::string override_prefix(std::string_view user, size_t part) {
+    return fmt::format("{} {} ", user, kPartNames[part]);
+}
+
+std::string override_name(std::string_view user, size_t part, std::string_view configured) {
+    return override_prefix(user, part) + sha256_hex(configured);
+}
+
+std::vector<std::string> lines_of(std::string_view text) {
+    std::vector<std::string> lines;
+    while (!text.empty()) {
+        const size_t end = std::min(text.find('\n'), text.size());
+        lines.emplace_back(text.substr(0, end));
+        text.remove_prefix(std::min(end + 1, text.size()));
+    }
+    return lines;
+}
+
+/// Splits what AccessRules::describe() returns into the passwords and the rest.
+std::array<std::string, 2> parts_of(std::string_view rules) {
+    if (rules.empty()) return {};
+    std::vector<std::string> passwords, permissions;
+    for (std::string& rule : split_rules(rules))
+        (rule == "nopass" || rule.starts_with('#') ? passwords : permissions).push_back(std::move(rule));
+    if (passwords.empty()) passwords.emplace_back("resetpass");
+    return {fmt::format("{}", fmt::join(passwords, " ")), fmt::format("{}", fmt::join(permissions, " "))};
+}
+
+std::array<std::string, 2> parts_in(const std::map<std::string, std::string>& users,
+                                    const std::string& user) {
+    const auto found = users.find(user);
+    return parts_of(found == users.end() ? "" : found->second);
+}
+
+/// Returns the hashes in `passwords` that `others` lacks, as rules.
+std::string hashes_without(std::string_view passwords, std::string_view others) {
+    std::vector<std::string> hashes = split_rules(passwords);
+    std::erase_if(hashes,
+                  [&](const std::string& rule) { return !rule.starts_with('#') || others.contains(rule); });
+    return fmt::format("{}", fmt::join(hashes, " "));
+}
+
+/// Returns a user's passwords once the configuration no longer has any. That must not open a user whom a
+/// command has given other passwords, or has locked.
+std::string after_removal(std::string_view configured, const std::string& current) {
+    if (current == "resetpass" && current != configured) return current;
+    const std::string others = hashes_without(current, configured);
+    return others.empty() ? "nopass" : others;
+}
+
+std::string encode_users(const std::map<std::string, std::string>& users) {
+    std::string text;
+    for (const auto& [name, rules] : users) text += fmt::format("{} {}\n", name, rules);
+    return text;
+}
+
+std::map<std::string, std::string> decode_users(std::string_view text) {
+    std::map<std::string, std::string> users;
+    for (const std::string& line : lines_of(text))
+        if (const size_t space = line.find(' '); space != std::string::npos)
+            users.emplace(line.substr(0, space), line.substr(space + 1));
+    return users;
+}
+
+}  // namespace shared_users_cc
+}  // namespace
 
 SharedUsers::SharedUsers(UserTable& users, Clients& clients, Disk& disk, const Clock& clock,
                          std::string directory)
-    : ReplicatedMap("users", kUsersFileName, disk, clock, std::move(directory), Readers::owner),
+    : ReplicatedMap("users", kUsersFileName, disk, clock, directory, Readers::owner),
       users_(users),
-      clients_(clients) {
+      clients_(clients),
+      disk_(disk),
+      directory_(std::move(directory)) {
     users_.take_changed();  // configured users are not replicated
+    users_.mark_as_configured();
+    configured_ = users_.configured();
+}
+
+/// Without the file, as in the directory of an earlier release, nothing tells an edited password from one
+/// that a command has replaced. The configuration then counts as unchanged, so that no revoked password
+/// returns.
+void SharedUsers::read_from_disk() {
+    const auto text = load_cluster_file(disk_, directory_, kConfiguredUsersFileName);
+    if (text) {
+        stored_ = shared_users_cc::decode_users(*text);
+        reconfigure(std::exchange(configured_, stored_));
+        for (const auto& [name, entry] : entries())
+            if (!name.contains(' ')) apply(name);
+    } else if (text.error().kind != ErrorKind::not_found) {
+        log_warning("{}/{} can't be read, so the configured users count as unchanged", directory_,
+                    kConfiguredUsersFileName);
+    }
+    warn_of_ignored_passwords();
+}
+
+Result<void> SharedUsers::commit_with_configuration() {
+    const std::lock_guard storing(stored_mutex_);
+    const Users configured = users_.configured();
+    {
+        const std::lock_guard guard(mutex_);
+        gather();
+        if (configured != configured_) reconfigure(configured);
+    }
+    // The overrides are stored first. After a crash in between, the next start finds the same edits again.
+    if (auto committed = commit(); !committed || configured == stored_) return committed;
+    const auto stored = store_cluster_file(disk_, directory_, kConfiguredUsersFileName,
+                                           shared_users_cc::encode_users(configured), Readers::owner);
+    if (!stored)
+        return fail(stored.error().kind,
+                    "ERR The users have changed, but a restart may undo that: " + stored.error().message);
+    stored_ = configured;
+    return {};
 }
 
 void SharedUsers::gather() {
     for (const std::string& name : users_.take_changed()) {
-        const auto rules = users_.find(name);
-        note(name, rules == nullptr ? std::nullopt : std::optional(rules->describe()));
+        const auto found = users_.find(name);
+        auto rules = found == nullptr ? std::nullopt : std::optional(found->describe());
+        const Parts before = in_force(name), after = shared_users_cc::parts_of(rules.value_or(""));
+        for (const Part part : {kPasswords, kPermissions})
+            if (before[part] != after[part]) end_overrides(name, part);
+        note(name, std::move(rules));
     }
 }
 
-void SharedUsers::adopt(const std::string& name, const Entry& entry) {
-    if (const auto why = users_.adopt(name, entry.text))
-        log_warning("This version can't parse a peer's rules for user \"{}\" and ignores them: {}", name,
+void SharedUsers::adopt(const std::string& name, const Entry& /*entry*/) {
+    const std::string user = name.substr(0, name.find(' '));
+    if (name == user) return apply(user);
+    const Parts configured = shared_users_cc::parts_in(configured_, user);
+    for (const Part part : {kPasswords, kPermissions})
+        if (name == shared_users_cc::override_name(user, part, configured[part]) && entries().contains(user))
+            apply(user);
+}
+
+/// Returns the user as commands have left it, or as configured if none has named it.
+SharedUsers::Parts SharedUsers::replicated(const std::string& user) const {
+    const auto entry = entries().find(user);
+    if (entry == entries().end()) return shared_users_cc::parts_in(configured_, user);
+    return shared_users_cc::parts_of(entry->second.text.value_or(""));
+}
+
+/// Returns the rules that override this part of the replicated user on this node, if any do.
+std::optional<std::string> SharedUsers::overriding(const std::string& user, Part part) const {
+    using namespace shared_users_cc;
+    const auto entry = entries().find(user);
+    const auto found = entries().find(override_name(user, part, parts_in(configured_, user)[part]));
+    if (entry == entries().end() || found == entries().end()) return std::nullopt;
+    const std::vector<std::string> lines = lines_of(found->second.text.value_or(""));
+    if (lines.size() < 2) return std::nullopt;
+    // A node that has yet to restart sends its old value along with any change to the user's other part.
+    const bool is_replaced_value =
+        std::find(lines.begin() + 2, lines.end(), replicated(user)[part]) != lines.end();
+    if (found->second.stamp < entry->second.stamp && !is_replaced_value) return std::nullopt;
+    return lines[1];
+}
+
+SharedUsers::Parts SharedUsers::in_force(const std::string& user) const {
+    Parts parts = replicated(user);
+    for (const Part part : {kPasswords, kPermissions}) {
+        const auto rules = overriding(user, part);
+        if (!rules) continue;
+        // A user comes and goes as a whole.
+        if (rules->empty() || parts[part].empty()) return shared_users_cc::parts_in(configured_, user);
+        parts[part] = *rules;
+    }
+    return parts;
+}
+
+void SharedUsers::apply(const std::string& user) {
+    const Parts parts = in_force(user);
+    std::optional<std::string> rules;
+    if (!parts[kPermissions].empty()) rules = parts[kPasswords] + ' ' + parts[kPermissions];
+    if (const auto why = users_.adopt(user, rules))
+        log_warning("This version can't parse a peer's rules for user \"{}\" and ignores them: {}", user,
                     *why);
-    if (!entry.text) close_connections_of(clients_, name);
+    if (!rules) close_connections_of(clients_, user);
+}
+
+/// Adds an override for each part in which `configured` differs from the configuration so far.
+void SharedUsers::reconfigure(Users configured) {
+    using namespace shared_users_cc;
+    std::set<std::string> users;
+    for (const Users* some : {&configured_, &configured})
+        for (const auto& [user, rules] : *some) users.insert(user);
+    for (const std::string& user : users) {
+        const Parts from = parts_in(configured_, user), to = parts_in(configured, user);
+        const Parts shared = replicated(user), current = in_force(user);
+        for (const Part part : {kPasswords, kPermissions}) {
+            if (to[part] == from[part]) continue;
+            const std::string name = override_name(user, part, to[part]);
+            if (entries().contains(name)) note(name, std::nullopt);  // the same text again needs a new stamp
+            if (to[part] == shared[part]) continue;
+            const std::string rules =
+                to[part] == "nopass" ? after_removal(from[part], current[part]) : to[part];
+            note(name, fmt::format("{}\n{}\n{}\n{}\n", kOverrideMark, rules, shared[part], current[part]));
+        }
+    }
+    configured_ = std::move(configured);
+}
+
+void SharedUsers::end_overrides(const std::string& user, Part part) {
+    const std::string prefix = shared_users_cc::override_prefix(user, part);
+    for (auto at = entries().lower_bound(prefix); at != entries().end() && at->first.starts_with(prefix);
+         ++at)
+        note(at->first, std::nullopt);
+}
+
+void SharedUsers::warn_of_ignored_passwords() const {
+    using namespace shared_users_cc;
+    for (const auto& [user, rules] : configured_)
+        if (!hashes_without(parts_of(rules)[kPasswords], in_force(user)[kPasswords]).empty())
+            log_warning(
+                "The configured password of user \"{}\" is ignored, because an ACL command has changed the "
+                "user. To "
+                "use it, set it with ACL SETUSER",
+                user);
 }
 
 }  // namespace torc

@@ -1,14 +1,23 @@
 // Replicates the changes of ACL SETUSER, DELUSER and LOAD to all nodes (replicated_map.h).
 //
-// Users that stand in the configuration, and requirepass, are each node's own until one of these commands
-// names them.
+// Configured users, including requirepass, are each node's own until one of these commands names them. From
+// then on the later change wins, separately for a user's passwords and its permissions:
+//
+// - A node keeps its configured users in a file, and so notices at a start which parts were edited.
+// - For each edited part it adds an override to the map. An override applies only on nodes whose
+// configuration
+//   has that same value. So a rolling restart changes one node at a time, and nodes that join later follow.
+// - A command that changes the part ends its overrides.
 //
 // Thread rule: any thread.
 #pragma once
 
+#include <array>
+#include <map>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "node/local/core/replicated_map.h"
 
@@ -18,18 +27,43 @@ class Clients;
 class UserTable;
 
 inline constexpr std::string_view kUsersFileName = "cluster-users";
+inline constexpr std::string_view kConfiguredUsersFileName = "cluster-configured-users";
 
 class SharedUsers final : public ReplicatedMap {
   public:
     /// `users` must hold the configured users already. The references must outlive this.
     SharedUsers(UserTable& users, Clients& clients, Disk& disk, const Clock& clock, std::string directory);
 
+    /// As commit(), and also stores the configured users. Call it after open(), and after a command has
+    /// changed users or written them to the configuration.
+    Result<void> commit_with_configuration();
+
   private:
+    enum Part : uint8_t { kPasswords, kPermissions };
+    /// A user's rules, indexed by Part. Both are empty if there is no such user.
+    using Parts = std::array<std::string, 2>;
+    using Users = std::map<std::string, std::string>;  // the rules of each name
+
     void gather() override;
     void adopt(const std::string& name, const Entry& entry) override;
+    void read_from_disk() override;
+
+    // ---- with the mutex held
+    Parts replicated(const std::string& user) const;
+    std::optional<std::string> overriding(const std::string& user, Part part) const;
+    Parts in_force(const std::string& user) const;
+    void apply(const std::string& user);
+    void reconfigure(Users configured);
+    void end_overrides(const std::string& user, Part part);
+    void warn_of_ignored_passwords() const;
 
     UserTable& users_;
     Clients& clients_;
+    Disk& disk_;
+    const std::string directory_;
+    Users configured_;
+    std::mutex stored_mutex_;  // taken before the map's mutexes
+    Users stored_;             // as in the file of configured users
 };
 
 }  // namespace torc

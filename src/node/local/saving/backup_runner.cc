@@ -220,7 +220,7 @@ void BackupRunner::save_rdb_at_exit() {
 }
 
 Result<void> BackupRunner::commit_users() {
-    return node_.shared_users != nullptr ? node_.shared_users->commit() : Result<void>();
+    return node_.shared_users != nullptr ? node_.shared_users->commit_with_configuration() : Result<void>();
 }
 
 Result<void> BackupRunner::retire_append_only_files() {

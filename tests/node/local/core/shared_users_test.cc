@@ -15,9 +15,22 @@ using testing::Not;
 
 /// A node's users, and its book.
 struct Place {
-    Place(Clients& clients, Disk& disk, const Clock& clock, std::string directory)
-        : book(users, clients, disk, clock, std::move(directory)) {
+    Place(Clients& clients, Disk& disk, const Clock& clock, std::string directory,
+          std::string_view requirepass)
+        : book(configure(requirepass), clients, disk, clock, std::move(directory)) {
         EXPECT_TRUE(book.open());
+        EXPECT_TRUE(book.commit_with_configuration());
+    }
+    UserTable& configure(std::string_view requirepass) {
+        users.set_default_password(requirepass);
+        return users;
+    }
+    /// Returns those of the passwords a, b and c that `default` accepts.
+    std::string passwords() const {
+        std::string accepted;
+        for (const char* password : {"a", "b", "c"})
+            if (users.find(kDefaultUser)->accepts(password)) accepted += password;
+        return accepted;
     }
     void set(std::string_view name, const std::vector<std::string>& words) {
         EXPECT_FALSE(users.set(name, words));
@@ -37,9 +50,15 @@ class SharedUsersTest : public ClusterFixture {
         start_node();
         for (const char* name : {"a", "b", "c"}) places.push_back(place(name));
     }
-    std::unique_ptr<Place> place(const std::string& name) {
+    std::unique_ptr<Place> place(const std::string& name, std::string_view requirepass = "") {
         EXPECT_TRUE(disk->make_directory(name));
-        return std::make_unique<Place>(node->view().clients(), *disk, clock, name);
+        return std::make_unique<Place>(node->view().clients(), *disk, clock, name, requirepass);
+    }
+    void restart(std::unique_ptr<Place>& one, const std::string& name, std::string_view requirepass) {
+        EXPECT_TRUE(one->book.commit_with_configuration());
+        clock.advance_ms(1);
+        one = place(name, requirepass);
+        clock.advance_ms(1);
     }
     /// Until nobody has anything to say.
     void talk(Place& one, Place& other) {
@@ -98,6 +117,56 @@ TEST_F(SharedUsersTest, TheBookOutlivesTheProcess) {
     a.book.store();
     EXPECT_FALSE(a.book.begin_store());
     EXPECT_EQ(place("a")->rules("ann"), a.rules("ann"));
+}
+
+TEST_F(SharedUsersTest, AnEditMadeWhileDownWinsOverAChangeThatTheNodeMissed) {
+    auto one = place("one", "a"), two = place("two", "a");
+    one->set("default", {"resetpass", ">c"});
+    (void)one->book.take_updates(false);
+    restart(two, "two", "b");
+    talk(*one, *two);
+    EXPECT_EQ(one->passwords(), "c");
+    EXPECT_EQ(two->passwords(), "b");
+}
+
+TEST_F(SharedUsersTest, ALaterCommandWinsOverAnEditThatItsNodeHasNotHeardOf) {
+    auto one = place("one", "a"), two = place("two", "a");
+    restart(two, "two", "b");
+    one->set("default", {"resetpass", ">c"});
+    talk(*one, *two);
+    EXPECT_EQ(two->passwords(), "c");
+}
+
+TEST_F(SharedUsersTest, ACommandCanReturnToThePasswordThatAnEditReplaced) {
+    auto one = place("one", "a"), two = place("two", "a");
+    one->set("default", {"-flushall"});
+    talk(*one, *two);
+    restart(one, "one", "b");
+    restart(two, "two", "b");
+    talk(*one, *two);
+    one->set("default", {"resetpass", ">a"});
+    talk(*one, *two);
+    EXPECT_EQ(two->passwords(), "a");
+    restart(two, "two", "b");
+    EXPECT_EQ(two->passwords(), "a");
+}
+
+TEST_F(SharedUsersTest, EachEditCountsAlsoOneBackToAnEarlierPassword) {
+    auto one = place("one", "a");
+    one->set("default", {"resetpass", ">c"});
+    for (const char* password : {"b", "a", "b", "c"}) {
+        restart(one, "one", password);
+        EXPECT_EQ(one->passwords(), password);
+        restart(one, "one", password);
+        EXPECT_EQ(one->passwords(), password);
+    }
+}
+
+TEST_F(SharedUsersTest, RemovingRequirepassDoesNotOpenALockedUser) {
+    auto one = place("one", "a");
+    one->set("default", {"resetpass"});
+    restart(one, "one", "");
+    EXPECT_EQ(one->passwords(), "");
 }
 
 TEST_F(SharedUsersTest, GarbageChangesNothing) {
