@@ -50,6 +50,29 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} clients, nearly maxclients"
 
+      - alert: TorcCertificateExpiresSoon
+        expr: torc_tls_certificate_expires_in_seconds > 0 < clamp_max(torc_tls_certificate_lifetime_seconds / 5, 14 * 86400)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the {{ $labels.certificate }} certificate expires in {{ $value | humanizeDuration }}"
+          description: "Replace its file. The server reloads it without a restart."
+
+      - alert: TorcCertificateExpired
+        expr: torc_tls_certificate_expires_in_seconds <= 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the {{ $labels.certificate }} certificate has expired"
+          description: "New TLS connections fail. Replace its file. The server reloads it without a restart."
+
+      - alert: TorcCertificateNotReloaded
+        expr: torc_tls_reload_ok == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can't use its changed TLS files"
+          description: "The server still uses the earlier ones, but a restart may fail. Its log names the file."
+
       - alert: TorcCommandsRefused
         expr: rate(torc_noreplicas_replies_total[5m]) + rate(torc_indoubt_replies_total[5m]) > 0.1
         for: 2m

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "base/tls_facts.h"
+
 namespace torc {
 
 struct ServerFacts {
@@ -120,6 +122,7 @@ struct NodeFacts {
     TrafficFacts traffic;
     CpuFacts cpu;
     ScriptFacts scripts;
+    TlsFacts tls;
 };
 
 }  // namespace torc

@@ -31,12 +31,13 @@ enum class HealthCheck : uint8_t {
     memory,
     clients,
     password,
-    backup
+    backup,
+    certificates
 };
 /// Scripts rely on these names.
-inline constexpr std::array<std::string_view, 15> kHealthCheckNames = {
+inline constexpr std::array<std::string_view, 16> kHealthCheckNames = {
     "copies", "consistency", "members",     "seeds",  "placement", "versions", "settings", "clocks",
-    "disk",   "damage",      "persistence", "memory", "clients",   "password", "backup"};
+    "disk",   "damage",      "persistence", "memory", "clients",   "password", "backup",   "certificates"};
 
 struct HealthFinding {
     Severity severity = Severity::warning;

@@ -85,6 +85,29 @@ void check_passwords(const SurveyedNode& node, HealthFindings& findings) {
                      "Set requirepass, or turn the ACL user default off.", node.address);
 }
 
+void check_certificates(const SurveyedNode& node, HealthFindings& findings) {
+    constexpr double kHour = 3600, kDay = 24 * kHour;
+    for (const auto& [role, name] : {std::pair("server", "The server's certificate"),
+                                     std::pair("client", "The certificate for outgoing connections"),
+                                     std::pair("ca", "A CA certificate")}) {
+        const double lifetime = node.number(fmt::format("tls_{}_cert_lifetime_seconds", role)),
+                     left = node.number(fmt::format("tls_{}_cert_expires_in_seconds", role));
+        // A short-lived certificate is overdue only near its end. The alert rules do the same.
+        if (left >= std::min(14 * kDay, lifetime / 5)) continue;
+        const std::string time = left >= 2 * kDay    ? fmt::format("{:.0f} days", left / kDay)
+                                 : left >= 2 * kHour ? fmt::format("{:.0f} hours", left / kHour)
+                                                     : "less than two hours";
+        findings.add(
+            left > 0 ? Severity::warning : Severity::critical, HealthCheck::certificates,
+            left > 0 ? fmt::format("{} expires in {}.", name, time) : fmt::format("{} has expired.", name),
+            "Replace its file. The server reloads it, unless tls-auto-reload-interval is 0.", node.address);
+    }
+    if (node.text("tls_last_reload_status") == "err")
+        findings.add(Severity::warning, HealthCheck::certificates,
+                     "The TLS files have changed and can't be used. The server still uses the earlier ones.",
+                     "Fix the file that the server's log names before the next restart.", node.address);
+}
+
 void check_backup(const SurveyedNode& node, HealthFindings& findings) {
     if (node.text("rdb_last_bgsave_status") == "err")
         findings.add(Severity::warning, HealthCheck::backup, "The last SAVE or BGSAVE failed.",
@@ -120,6 +143,7 @@ void check_node(const SurveyedNode& node, HealthFindings& findings) {
     for (const auto check :
          {check_disk, check_damage, check_memory, check_clients, check_passwords, check_backup, check_links})
         check(node, findings);
+    check_certificates(node, findings);
 }
 
 }  // namespace torc

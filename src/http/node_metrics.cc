@@ -248,6 +248,21 @@ void write_identity(const MetricSource& from, std::string_view why_not_ready, Me
     out.value(from.facts.cpu.system, {{"mode", "system"}});
 }
 
+void write_tls(const MetricSource& from, MetricText& out) {
+    const TlsFacts& tls = from.facts.tls;
+    if (tls.certificates.empty()) return;
+    out.begin("torc_tls_certificate_expires_in_seconds", Kind::gauge,
+              "Seconds until a loaded certificate expires; negative after that.");
+    for (const CertificateFacts& one : tls.certificates)
+        out.value(as_double(one.expires_s - from.now_ms / 1000), {{"certificate", one.role}});
+    out.begin("torc_tls_certificate_lifetime_seconds", Kind::gauge,
+              "Length of a loaded certificate's validity period.");
+    for (const CertificateFacts& one : tls.certificates)
+        out.value(as_double(one.expires_s - one.starts_s), {{"certificate", one.role}});
+    out.begin("torc_tls_reload_ok", Kind::gauge, "0 while changed TLS files can't be used.");
+    out.value(as_double(!tls.is_reload_failing));
+}
+
 void write_databases(const MetricSource& from, MetricText& out) {
     const std::vector<DatabaseFacts> databases = from.node.databases();
     out.begin("torc_keys", Kind::gauge, "Keys that this node holds.");
@@ -388,6 +403,7 @@ std::string node_metrics(NodeView& node, std::string_view why_not_ready, bool ea
     MetricText out;
     write_identity(from, why_not_ready, out);
     write_rows<MetricSource>(kNodeRows, from, out);
+    write_tls(from, out);
     write_databases(from, out);
     write_commands(from, out);
     write_durations(from, out);

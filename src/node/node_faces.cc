@@ -289,6 +289,7 @@ NodeFacts NodeFaces::facts() const {
     facts.server = server_facts(node_);
     facts.cpu = cpu_facts();
     facts.scripts = script_facts();
+    if (node_.tls_facts) facts.tls = node_.tls_facts();
     facts.persistence = persistence_facts(node_, backups_, maintenance_);
     backup_service_.add_facts(facts.persistence);
     facts.clients = client_facts(node_);

@@ -39,6 +39,7 @@
 #include "server/replicaof/follower.h"
 #include "server/secret_files.h"
 #include "server/sentinel/sentinel_loop.h"
+#include "server/tls_reloader.h"
 
 namespace torc {
 namespace {
@@ -140,7 +141,8 @@ Result<void> Server::open() {
     if (auto opened = node_->open(); !opened) return opened;
     log_notice("Data directory {}", config_.text("dir"));
     for (const std::string& warning : protect_secret_files(config_)) log_warning("{}", warning);
-    if (auto made = tls_contexts_.renew(); !made) return made;
+    if (auto made = tls_contexts_.open(); !made) return made;
+    node_->core().tls_facts = [this] { return tls_contexts_.facts(); };
     const auto keepalive = [this] {
         return static_cast<int>(config_.live.tcp_keepalive_seconds.load(std::memory_order_relaxed));
     };
@@ -304,8 +306,8 @@ Result<void> Server::watch_directives() {
                       [this] { return move_doors("Unable to listen on this port. Check server logs."); });
     tls_contexts_.watch_directives();
     config_.on_change("tls-port", [this]() -> Result<void> {
-        if (auto made = tls_contexts_.renew(); !made) return made;
-        return move_doors("Unable to listen on this port. Check server logs.");
+        return tls_contexts_.renew_for(
+            [this] { return move_doors("Unable to listen on this port. Check server logs."); });
     });
     config_.on_change("tls-replication", [this] { return tls_contexts_.renew(); });
     config_.on_change("bind", [this] { return move_doors("Failed to bind to specified addresses."); });
@@ -361,6 +363,7 @@ int Server::run() {
     migrator_ = std::make_unique<Migrator>(node_->core(), *loops_.front(), [this] {
         return bus_tls() != nullptr ? tls_contexts_.for_connecting() : nullptr;
     });
+    const TlsReloader tls_reloader(tls_contexts_);
     node_->core().start_migration = [this](std::shared_ptr<MigrationJob> job) { migrator_->start(std::move(job)); };
     background_ =
         std::make_unique<Background>(*node_, [this](const Result<void>& result) { on_loaded(result); });

@@ -10,12 +10,10 @@
 
 #include <cstring>
 #include "base/check.h"
+#include "tls/session_resumption.h"
 
 namespace torc {
 namespace {
-
-/// OpenSSL resumes only sessions with the same context id.
-constexpr unsigned char kSessionContext[] = "torc";
 
 struct Protocol {
     std::string_view name;
@@ -114,20 +112,9 @@ Result<void> choose_trust(SSL_CTX* context, TlsContext::Side side, const TlsSett
         return wrong("the CA certificates", file);
     if (!directory.empty() && SSL_CTX_load_verify_dir(context, directory.c_str()) != 1)
         return wrong("the CA directory", directory);
-    if (side == TlsContext::Side::client && file.empty() && directory.empty())
+    if (side == TlsContext::Side::client && mode != SSL_VERIFY_NONE && file.empty() && directory.empty())
         SSL_CTX_set_default_verify_paths(context);
     return {};
-}
-
-void choose_caching(SSL_CTX* context, const TlsSettings& settings) {
-    SSL_CTX_set_session_id_context(context, kSessionContext, sizeof kSessionContext - 1);
-    if (!settings.caches_sessions) {
-        SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-        return;
-    }
-    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_SERVER);
-    SSL_CTX_sess_set_cache_size(context, settings.cached_sessions);
-    SSL_CTX_set_timeout(context, settings.cached_seconds);
 }
 
 }  // namespace
@@ -142,7 +129,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::make(Side side, const TlsS
     if (auto chosen = choose_ciphers(made, settings); !chosen) return fail(chosen.error());
     if (auto loaded = load_certificate(made, settings); !loaded) return fail(loaded.error());
     if (auto chosen = choose_trust(made, side, settings); !chosen) return fail(chosen.error());
-    choose_caching(made, settings);
+    configure_resumption(made, settings);
     return context;
 }
 

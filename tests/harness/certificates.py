@@ -1,5 +1,6 @@
 """Certificates for a test: an authority, and what it signs."""
 import subprocess
+import time
 
 
 class Authority:
@@ -24,6 +25,19 @@ class Authority:
         self._run("req", *self._new_key(name), "-subj", f"/CN={subject or name}", "-out", request, *names)
         self._run("x509", "-req", "-copy_extensions", "copy", "-in", request, "-days", "2", "-CA", self.certificate,
                   "-CAkey", self.file(self.name, "key"), "-CAcreateserial", "-out", self.file(name, "crt"))
+        return self.file(name, "crt"), self.file(name, "key")
+
+    def sign_for(self, name, start, end):
+        """As sign(), but valid from `start` until `end`, both in seconds from now."""
+        request, settings, index = (self.file(name, kind) for kind in ("csr", "cnf", "index"))
+        with open(index, "w"), open(settings, "w") as out:
+            out.write(f"[ca]\ndefault_ca = own\n[own]\ndatabase = {index}\nserial = {self.file(name, 'srl')}\n"
+                      "policy = any\n[any]\ncommonName = supplied\n")
+        self._run("req", *self._new_key(name), "-subj", f"/CN={name}", "-out", request)
+        start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + offset)) for offset in (start, end))
+        self._run("ca", "-batch", "-notext", "-preserveDN", "-rand_serial", "-md", "sha256", "-config", settings,
+                  "-cert", self.certificate, "-keyfile", self.file(self.name, "key"), "-in", request, "-outdir",
+                  self.root, "-startdate", start, "-enddate", end, "-out", self.file(name, "crt"))
         return self.file(name, "crt"), self.file(name, "key")
 
     def _new_key(self, name):

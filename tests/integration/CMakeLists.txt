@@ -33,6 +33,7 @@ torc_test(NAME process.client_limits LABELS process TIMEOUT 240 COMMAND ${python
 torc_test(NAME process.script_limits LABELS process TIMEOUT 240 COMMAND ${python} ${here}/server/script_limits_test.py ${server})
 torc_test(NAME process.access LABELS process TIMEOUT 120 ALSO asan tsan COMMAND ${python} ${here}/server/access_test.py ${server})
 torc_test(NAME process.tls LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ${python} ${here}/server/tls_test.py ${server} ${tool})
+torc_test(NAME process.tls_lifetime LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ${python} ${here}/server/tls_lifetime_test.py ${server} ${tool})
 torc_test(NAME process.machine_limits LABELS process TIMEOUT 180 COMMAND ${python} ${here}/server/machine_limits_test.py ${server})
 torc_test(NAME process.concurrency LABELS process TIMEOUT 600 ALSO tsan COMMAND concurrency_process_test ENVIRONMENT ${server_path})
 torc_test(NAME process.robustness LABELS process TIMEOUT 600 ALSO asan COMMAND robustness_process_test ENVIRONMENT ${server_path})
@@ -82,6 +83,7 @@ torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND ${py
 
 # ---- cluster: commands and membership of a cluster
 torc_test(NAME process.bus_admission LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/bus_admission_test.py ${server})
+torc_test(NAME process.configured_users LABELS process TIMEOUT 240 COMMAND ${python} ${here}/cluster/configured_users_test.py ${server})
 torc_test(NAME process.several_slots LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/several_slots_test.py ${server})
 set(cross_shard_test ${python} ${here}/cluster/cross_shard_test.py ${server})
 torc_test(NAME process.cross_shard LABELS process TIMEOUT 300 ALSO asan tsan COMMAND ${cross_shard_test} Leaderless)
@@ -222,6 +224,7 @@ set(sorted_set_upgrade ${python} ${here}/releases/sorted_set_upgrade_test.py)
 torc_test(FULL NAME process.upgrade_sorted_sets_3a1253d LABELS process TIMEOUT 200 COMMAND ${sorted_set_upgrade} ${CMAKE_SOURCE_DIR}/build/releases/3a1253d/torc-server ${server} ${tool} Directories)
 torc_test(FULL NAME process.upgrade_sorted_sets_2e24f33 LABELS process TIMEOUT 200 COMMAND ${sorted_set_upgrade} ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${server} ${tool})
 torc_test(FULL NAME process.upgrade_linearizable LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${server} with_linearizable_keys)
+torc_test(FULL NAME process.upgrade_configured_users LABELS process TIMEOUT 240 COMMAND ${python} ${here}/cluster/configured_users_test.py ${server} ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server)
 torc_test(FULL NAME process.upgrade_admission LABELS process TIMEOUT 400 COMMAND ${python} ${here}/releases/admission_upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${server})
 
 # ---- architectures: this build's programs together with those of the arm64 preset

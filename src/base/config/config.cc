@@ -227,7 +227,8 @@ Result<void> Config::set(const std::vector<std::pair<std::string, std::string>>&
         for (size_t j = 0; j < pairs.size(); ++j) impl_->store(*directives[j], before[j], live);
         for (size_t j = 0; j < i; ++j) {
             const auto undo = impl_->hooks.find(directives[j]->name);
-            if (undo != impl_->hooks.end() && before[j] != accepted[j]) (void)undo->second();
+            const bool has_run = before[j] != accepted[j] || directives[j]->is_reread;
+            if (undo != impl_->hooks.end() && has_run) (void)undo->second();
         }
         return refuse(pairs[i].first, applied.error().message);
     }

@@ -152,6 +152,7 @@ constexpr Directive kDirectives[] = {
     yes_no("tls-session-caching", "yes"),
     integer("tls-session-cache-size", "20480", 0, kMaxInt),
     integer("tls-session-cache-timeout", "300", 0, kMaxInt),
+    integer("tls-auto-reload-interval", "1", 0, kMaxInt),
     yes_no("protected-mode", "yes").live(&LiveSettings::protected_mode),
     text("unixsocket", "").fixed(),
     octal("unixsocketperm", "0", 0, 0777).fixed(),

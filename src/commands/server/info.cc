@@ -404,6 +404,20 @@ void torc_section(const InfoSource& from, InfoText& out) {
     out.field("log_retention_bytes", facts.retained_bytes);
 }
 
+/// The fields for the serial number and the expiry are Valkey's.
+void tls(const InfoSource& from, InfoText& out) {
+    const TlsFacts& facts = from.facts.tls;
+    if (facts.certificates.empty()) return;
+    out.section("TLS");
+    for (const CertificateFacts& one : facts.certificates) {
+        out.field(fmt::format("tls_{}_cert_serial", one.role), one.serial);
+        out.field(fmt::format("tls_{}_cert_expires_in_seconds", one.role),
+                  std::max<int64_t>(one.expires_s - from.now_ms / 1000, 0));
+        out.field(fmt::format("tls_{}_cert_lifetime_seconds", one.role), one.expires_s - one.starts_s);
+    }
+    out.field("tls_last_reload_status", facts.is_reload_failing ? "err" : "ok");
+}
+
 void modules(const InfoSource&, InfoText& out) {
     out.section("Modules");
     for (const BuiltInModule& module : kBuiltInModules)
@@ -517,6 +531,7 @@ constexpr Section kSections[] = {
     {"cpu", true, true, cpu},
     {"hotkeys", true, true, hotkeys},
     {"torc", true, true, torc_section},
+    {"tls", true, true, tls},
     {"modules", true, true, modules},
     {"commandstats", false, true, commandstats},
     {"errorstats", true, true, errorstats},

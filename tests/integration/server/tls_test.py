@@ -178,7 +178,7 @@ class Tls(RedisPyCase):
             self.assertEqual(got, b"+OK\r\n$1\r\n1\r\n")
 
     def test_a_renewed_certificate(self):
-        plain = self.start()
+        plain = self.start("--tls-auto-reload-interval", "0")
         with self.connect() as before:
             old = before.getpeercert()["serialNumber"]
             certificate, key = self.authority.sign("server", "localhost")  # the same files

@@ -11,6 +11,7 @@
 
 #include "base/config/config.h"
 #include "base/mutant.h"
+#include "base/tls_facts.h"
 #include "commands/acl/user_table.h"
 #include "commands/keys/migrating_keys.h"
 #include "commands/renamed_commands.h"
@@ -115,6 +116,8 @@ struct NodeCore {
     /// Runs a job of MIGRATE on another thread. Empty where the node has no network.
     std::function<void(std::shared_ptr<MigrationJob>)> start_migration;
     std::atomic<uint64_t> migrate_sockets{0};  // idle connections to its targets
+    /// Empty where the node has no network.
+    std::function<TlsFacts()> tls_facts;
 
     /// Wakes the background sync: someone waits for durability.
     std::function<void()> sync_wanted;

@@ -1,0 +1,20 @@
+// The thread "torc-tls-files", which has changed TLS files reloaded. They may be on a slow volume, so no
+// thread that serves connections looks at them.
+#pragma once
+
+#include <thread>
+
+namespace torc {
+
+class TlsContexts;
+
+class TlsReloader {
+  public:
+    /// `contexts` must outlive it. The destructor ends the thread.
+    explicit TlsReloader(TlsContexts& contexts);
+
+  private:
+    std::jthread thread_;
+};
+
+}  // namespace torc
