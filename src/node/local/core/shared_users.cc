@@ -103,8 +103,7 @@ SharedUsers::SharedUsers(UserTable& users, Clients& clients, Disk& disk, const C
 }
 
 /// Without the file, as in the directory of an earlier release, nothing tells an edited password from one
-/// that a command has replaced. The configuration then counts as unchanged, so that no revoked password
-/// returns.
+/// that a command has replaced. The configuration then counts as unchanged, so no revoked password returns.
 void SharedUsers::read_from_disk() {
     const auto text = load_cluster_file(disk_, directory_, kConfiguredUsersFileName);
     if (text) {
@@ -237,8 +236,7 @@ void SharedUsers::warn_of_ignored_passwords() const {
         if (!hashes_without(parts_of(rules)[kPasswords], in_force(user)[kPasswords]).empty())
             log_warning(
                 "The configured password of user \"{}\" is ignored, because an ACL command has changed the "
-                "user. To "
-                "use it, set it with ACL SETUSER",
+                "user. To use it, set it with ACL SETUSER",
                 user);
 }
 
