@@ -3,7 +3,7 @@
 //   main thread    accepts connections, takes signals
 //   torc-io-N      EventLoop: all commands
 //   torc-tls       TlsGreeter: handshakes of TLS; only with tls-port
-//   torc-tls-files TlsReloader: reloads changed certificates
+//   torc-tls-files TlsReloader: reloads changed TLS files
 //   torc-bus       ControlLoop: the cluster bus' port and control lane; only with cluster-enabled
 //   torc-http      HttpLoop: metrics, probes, the admin page; only with http-port
 //   torc-sentinel  SentinelLoop: answers as Redis Sentinel; only with sentinel-port

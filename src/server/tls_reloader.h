@@ -1,5 +1,5 @@
-// The thread "torc-tls-files", which has changed TLS files reloaded. They may be on a slow volume, so no
-// thread that serves connections looks at them.
+// The thread "torc-tls-files", which reloads changed TLS files. They may be on a slow volume, so no thread
+// that serves connections looks at them.
 #pragma once
 
 #include <thread>

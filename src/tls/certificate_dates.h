@@ -1,4 +1,4 @@
-// Reads the serial numbers and validity periods of certificates. The results have no role.
+// Reads the serial numbers and validity periods of certificates. The caller fills in `role`.
 //
 // Thread rule: any thread.
 #pragma once

@@ -5,8 +5,8 @@
 //
 // - A node keeps its configured users in a file, and so notices at a start which parts were edited.
 // - For each edited part it adds an override to the map. An override applies only on nodes whose
-// configuration
-//   has that same value. So a rolling restart changes one node at a time, and nodes that join later follow.
+//   configuration has that same value. So a rolling restart changes one node at a time, and nodes that join
+//   later follow.
 // - A command that changes the part ends its overrides.
 //
 // Thread rule: any thread.
