@@ -81,6 +81,7 @@ int serve(torc::Config& config, bool is_supervised) {
         } else {
             torc::log_warning("{}", opened.error().message);
             complain(opened.error().message);
+            if (torc::stop_signal_is_pending()) exit_code = 0;  // it may have interrupted a name lookup
         }
     }
     torc::close_log();

@@ -219,7 +219,7 @@ void Server::await_doors() {
     if (!doors_open_ && node_->serves_clients()) {
         if (const auto opened = open_doors(); !opened) {
             log_warning("{}", opened.error().message);
-            failed_ = true;
+            failed_ = !stop_signal_is_pending();  // which interrupts a name lookup
             return request_stop();
         }
         say_ready();

@@ -36,6 +36,12 @@ void defer_stop_signals() {
     change_signal_mask(SIG_BLOCK, {SIGTERM, SIGINT});
 }
 
+bool stop_signal_is_pending() {
+    sigset_t pending;
+    sigpending(&pending);
+    return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+}
+
 void let_interrupt_end_process() {
     (void)std::signal(SIGINT, SIG_DFL);  // a shell starts background jobs with SIGINT ignored
     change_signal_mask(SIG_UNBLOCK, {SIGINT});

@@ -18,6 +18,9 @@ void ignore_stray_signals();
 /// Blocks SIGTERM and SIGINT. Call it before any thread starts, because threads inherit the mask.
 void defer_stop_signals();
 
+/// True if SIGTERM or SIGINT has arrived and has not been read.
+bool stop_signal_is_pending();
+
 /// From now on SIGINT ends the process at once, so that a second Ctrl-C cuts a long stop short.
 void let_interrupt_end_process();
 

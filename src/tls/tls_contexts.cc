@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/config/file_paths.h"
 #include "base/io/log.h"
 #include "tls/tls_setup.h"
 
@@ -37,15 +38,15 @@ TlsPeerCheck check_of_clients(const Config& config) {
 
 TlsSettings settings_for_accepting(const Config& config) {
     TlsSettings settings;
-    settings.certificate = config.text("tls-cert-file");
-    settings.key = config.text("tls-key-file");
+    settings.certificate = file_to_read(config, "tls-cert-file");
+    settings.key = file_to_read(config, "tls-key-file");
     settings.key_password = config.text("tls-key-file-pass");
-    settings.authorities_file = config.text("tls-ca-cert-file");
-    settings.authorities_directory = config.text("tls-ca-cert-dir");
+    settings.authorities_file = file_to_read(config, "tls-ca-cert-file");
+    settings.authorities_directory = file_to_read(config, "tls-ca-cert-dir");
     settings.protocols = config.text("tls-protocols");
     settings.ciphers = config.text("tls-ciphers");
     settings.cipher_suites = config.text("tls-ciphersuites");
-    settings.dh_parameters = config.text("tls-dh-params-file");
+    settings.dh_parameters = file_to_read(config, "tls-dh-params-file");
     settings.peer_check = check_of_clients(config);
     settings.prefers_own_ciphers = config.text("tls-prefer-server-ciphers") == "yes";
     settings.caches_sessions = config.text("tls-session-caching") == "yes";
@@ -58,9 +59,9 @@ TlsSettings settings_for_accepting(const Config& config) {
 TlsSettings settings_for_connecting(const Config& config) {
     TlsSettings settings = settings_for_accepting(config);
     settings.peer_check = TlsPeerCheck::always;
-    if (const std::string own = config.text("tls-client-cert-file"); !own.empty()) {
+    if (const std::string own = file_to_read(config, "tls-client-cert-file"); !own.empty()) {
         settings.certificate = own;
-        settings.key = config.text("tls-client-key-file");
+        settings.key = file_to_read(config, "tls-client-key-file");
         settings.key_password = config.text("tls-client-key-file-pass");
     }
     return settings;

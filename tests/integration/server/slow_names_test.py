@@ -97,7 +97,7 @@ class SlowNames(ServersCase):
             self.assertEqual(server.terminate(), 0)
         starting = self.start("starting", "--bind", "silent.test")
         self.await_silent_lookup(2)
-        starting.terminate()
+        self.assertEqual(starting.terminate(), 0)
         self.assertIn("a signal has interrupted the lookup", starting.log_text())
 
 
