@@ -53,12 +53,10 @@ static_assert(cursor_of(kSlots - 1, HashIndex::kEndPosition - 1) < (1ULL << 53))
 Result<void> open_tables(StoreIndex& index, Disk& disk, const Store::Options& options,
                          RecoveryReport& report) {
     SegmentSetWriter& set = SegmentSetWriter::of(*index.segments);
-    return index.tables.open(disk,
-                             {.directory = options.directory,
-                              .directory_id = set.directory_id(),
-                              .hash_seed = index.hash_seed,
-                              .max_open_files = options.max_open_tables},
-                             set.tables(), report);
+    return index.tables.open(
+        disk,
+        {.directory = options.directory, .directory_id = set.directory_id(), .hash_seed = index.hash_seed},
+        set.tables(), report);
 }
 
 /// The table isn't read, so any key that the log has may supersede one of its entries.
@@ -779,10 +777,6 @@ void Store::forget_table_damage(ShardId shard) {
 void Store::rewrite_table_soon(ShardId shard) {
     if (const auto table = index_->tables.table(shard); table != nullptr && !table->is_missing())
         table->want_rewrite();
-}
-
-void Store::set_max_open_tables(size_t count) {
-    index_->tables.files().set_max_open_files(count);
 }
 
 // ---- compaction

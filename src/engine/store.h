@@ -26,7 +26,6 @@ class Store final : public RecordStore {
         bool all_types = true;    // records of other types than string and cell may come, and pages
         using Merging = TableMerging;
         Merging merging = Merging::off;
-        size_t max_open_tables = 1100;  // file descriptors
         Log::Options log;
         uint64_t random_seed = 0;  // for a new directory's hash seed and ids, and for sampling
     };
@@ -202,7 +201,6 @@ class Store final : public RecordStore {
     /// which becomes due, makes that durable. Shard locked.
     void forget_table_damage(ShardId shard);
     void rewrite_table_soon(ShardId shard);  // any thread, no lock
-    void set_max_open_tables(size_t count);  // after load()
     TableStats table_stats() const;  // any thread, no lock
 
     // ---- compaction: shard locked; `hash`: the index hash of the record's key

@@ -164,10 +164,6 @@ Node::Node(Config& config, Environment environment)
 
 Node::~Node() = default;
 
-void Node::set_max_open_tables(size_t count) {
-    if (!loading()) core_->store->set_max_open_tables(count);
-}
-
 bool Node::loading() const {
     return core_->loading.load(std::memory_order_acquire);
 }
@@ -376,7 +372,6 @@ Result<void> Node::open_store() {
     if (tables == "eager") options.merging = Store::Options::Merging::eager;
     options.log.segment_bytes = static_cast<uint64_t>(live.segment_bytes.load());
     options.log.buffer_bytes = static_cast<uint64_t>(live.log_buffer_bytes.load());
-    options.max_open_tables = core_->environment.max_open_tables;
     options.random_seed = core_->environment.random_seed;
     Disk& disk = core_->environment.disk;
     if (auto prepared = prepare_cluster_directory(disk, core_->config); !prepared) return prepared;

@@ -32,8 +32,6 @@ class Node {
     /// Blocking: builds the index. Logs progress.
     Result<void> load();
     bool loading() const;
-    /// Replaces Environment::max_open_tables. Any thread; does nothing while the node loads.
-    void set_max_open_tables(size_t count);
 
     // ---- what redis-server has left in a directory without data of ours
     /// A snapshot or append-only files, which the maker reads once load() is done, by commands of its own connection

@@ -16,6 +16,7 @@
 #include <system_error>
 
 #include "base/io/disk.h"
+#include "base/io/file_cache.h"
 #include "base/io/log.h"
 #include "base/memory/allocator.h"
 
@@ -83,24 +84,16 @@ Result<void> prepare_data_directory(const std::string& path) {
 }
 
 FileRoom make_room_for_files(int64_t clients) {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return {clients, kLeastOwnFiles / 4};
     const auto wanted = static_cast<rlim_t>(clients + kOwnFiles + kTableFiles);
-    if (limit.rlim_cur < wanted) {
-        rlimit raised{wanted, std::max(limit.rlim_max, wanted)};
-        // The hard limit can be raised by root only; else as far as it goes.
-        if (::setrlimit(RLIMIT_NOFILE, &raised) != 0) {
-            raised = {std::min(limit.rlim_max, wanted), limit.rlim_max};
-            (void)::setrlimit(RLIMIT_NOFILE, &raised);
-        }
-        (void)::getrlimit(RLIMIT_NOFILE, &limit);
+    if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < wanted) {
+        const rlimit raised{wanted, std::max(limit.rlim_max, wanted)};
+        (void)::setrlimit(RLIMIT_NOFILE, &raised);  // only root may raise the hard limit
     }
-    const auto files = static_cast<int64_t>(std::min(limit.rlim_cur, wanted));
+    const auto files = static_cast<int64_t>(raise_open_file_limit());
     const int64_t own = std::clamp(files / 4, kLeastOwnFiles, kOwnFiles);
     const int64_t fitting = std::clamp<int64_t>(files - own, 1, clients);
-    // Tables can be opened again at any time, so they get only what clients leave, and a quarter of our own.
-    const int64_t tables = std::max<int64_t>(files - fitting - own, 0) + own / 4;
-    return {fitting, static_cast<size_t>(std::min(tables, kTableFiles))};
+    // Data files can be opened again at any time, so they get only what clients leave, and half of our own.
+    return {fitting, static_cast<size_t>(std::max<int64_t>(files - fitting - own, 0) + own / 2)};
 }
 
 void exit_when_out_of_memory() {

@@ -32,13 +32,13 @@ class PidFile {
 
 struct FileRoom {
     int64_t clients = 0;  // at most as many as were asked for
-    size_t tables = 0;    // table files that may stay open
+    size_t data_files = 0;  // segments, hint files and tables that may stay open
 };
 /// From now on, a failure to get memory or a thread that nobody handles ends the process with a message and exit
 /// code 1 instead of an abort.
 void exit_when_out_of_memory();
 
-/// Raises RLIMIT_NOFILE so that `clients` connections fit beside our own files and all tables. Returns how many do.
+/// Raises RLIMIT_NOFILE to the hard limit, or beyond if `clients` connections need that, and divides it.
 FileRoom make_room_for_files(int64_t clients);
 
 }  // namespace torc

@@ -13,6 +13,7 @@
 #include "base/config/config.h"
 #include "base/config/config_remarks.h"
 #include "base/io/disk.h"
+#include "base/io/file_cache.h"
 #include "base/io/log.h"
 #include "base/random/secure_random.h"
 #include "base/time.h"
@@ -132,11 +133,11 @@ Result<void> Server::open() {
     std::signal(SIGPIPE, SIG_IGN);
     for (const int signal : {SIGTERM, SIGINT, SIGHUP}) signals_.add(signal);
     await_signal();  // run() hears of it: files and sockets that are taken until then are given back
-    const size_t max_open_tables = fit_open_files();
+    fit_open_files();
     if (auto prepared = prepare_data_directory(config_.text("dir")); !prepared) return prepared;
     node_ = std::make_unique<Node>(
         config_, Node::Environment{posix_disk(), system_clock(), secure_random_seed(),
-                                   [this] { request_stop(); }, allocator_use, [this] { leave(); }, max_open_tables});
+                                   [this] { request_stop(); }, allocator_use, [this] { leave(); }});
     if (auto opened = node_->open(); !opened) return opened;
     log_notice("Data directory {}", config_.text("dir"));
     for (const std::string& warning : protect_secret_files(config_)) log_warning("{}", warning);
@@ -315,9 +316,9 @@ Result<void> Server::watch_directives() {
     });
     config_.on_change("maxclients", [this]() -> Result<void> {
         const int64_t wanted = config_.live.maxclients.load();
-        const auto [possible, tables] = make_room_for_files(wanted);
+        const auto [possible, data_files] = make_room_for_files(wanted);
         if (possible >= wanted) {
-            node_->set_max_open_tables(tables);
+            posix_file_cache().set_limit(data_files);
             return {};
         }
         return fail(
@@ -329,16 +330,16 @@ Result<void> Server::watch_directives() {
     return {};
 }
 
-size_t Server::fit_open_files() {
+void Server::fit_open_files() {
     const int64_t wanted = config_.live.maxclients.load();
-    const auto [possible, tables] = make_room_for_files(wanted);
-    if (possible >= wanted) return tables;
+    const auto [possible, data_files] = make_room_for_files(wanted);
+    posix_file_cache().set_limit(data_files);
+    if (possible >= wanted) return;
     config_.live.maxclients.store(possible);
     log_warning(
         "maxclients lowered from {} to {}: the limit on open files is too low. Raise it (ulimit -n, "
         "LimitNOFILE) or set maxclients",
         wanted, possible);
-    return tables;
 }
 
 int Server::run() {

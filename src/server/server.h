@@ -72,8 +72,8 @@ class Server {
     bool awaits_recall();
     void say_ready();
     Result<void> watch_directives();
-    /// Lowers maxclients if need be. Returns how many table files may stay open.
-    size_t fit_open_files();
+    /// Divides the limit on open files between clients and data files, and lowers maxclients if need be.
+    void fit_open_files();
     void on_loaded(const Result<void>& loaded);
     void request_stop();
     int stop();

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <vector>
 
+#include "base/io/file_cache.h"
 #include "base/version.h"
 #include "tools/command.h"
 
@@ -77,6 +78,7 @@ int main(int argc, char** argv) try {
         fmt::print("{}", kHelp);
         return 0;
     }
+    torc::posix_file_cache().set_limit(torc::raise_open_file_limit() / 2);  // the rest is for connections
     if (command == "autoscale") return torc::run_autoscale(arguments);
     if (command == "backup") return torc::run_backup(arguments);
     if (command == "capacity") return torc::run_capacity(arguments);

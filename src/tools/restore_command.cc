@@ -1,7 +1,6 @@
 // torc restore: the keys of one past moment, into a running server or cluster, or into an RDB file.
 #include <fmt/format.h>
 #include <malloc.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -54,14 +53,6 @@ class RestoreCommand {
     bool skips_damaged_ = false, has_skipped_ = false, allows_earlier_ = false;
     const int64_t now_ms_ = system_clock().wall_ms();
 };
-
-/// A restore keeps every segment and table of every node open.
-void allow_many_files() {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-    limit.rlim_cur = limit.rlim_max;
-    (void)::setrlimit(RLIMIT_NOFILE, &limit);
-}
 
 /// By default, glibc keeps up to 64 MB of freed buffers for each thread.
 void return_large_buffers() {
@@ -245,7 +236,6 @@ Result<int> RestoreCommand::run(const std::vector<std::string>& arguments) {
                wanted_ == kEndOfLog ? "the latest moment" : time_text(ms_of_lsn(wanted_)));
     std::fflush(stdout);
     set_log_level(LogLevel::nothing);  // the engine logs to standard output, and the report has its findings
-    allow_many_files();
     return_large_buffers();
     const auto planned = plan();
     if (!planned) return fail(with_advice(planned.error()));

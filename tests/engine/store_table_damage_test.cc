@@ -104,7 +104,7 @@ class DeletedTable : public ::testing::Test {
         t.fill(10);
         t.merge();
         t.fetch("key:0");
-        t.store->set_max_open_tables(0);
+        t.cache.set_limit(0);
         path = t.files(".table").front();
         ASSERT_TRUE(t.disk.rename(path, "data/elsewhere"));
     }

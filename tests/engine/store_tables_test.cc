@@ -594,7 +594,7 @@ TEST(StoreTables, AMergeChecksForSpaceFirstAndResumesWhenThereIsSome) {
 
 TEST(StoreTables, ManyTablesShareAFewOpenFiles) {
     TieredStore t(40 * kSlotsPerShard);
-    t.options.max_open_tables = 3;
+    t.cache.set_limit(3);
     t.restart();
     t.fill(300);
     t.merge();

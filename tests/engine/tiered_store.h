@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/io/file_cache.h"
 #include "engine/index/hash_index.h"
 #include "engine/log/record_heads.h"
 #include "engine/maintenance/compaction.h"
@@ -49,7 +50,7 @@ class TieredStore {
     RecoveryReport open() {
         compaction_.reset();
         store.reset();
-        store = Store::open(disk, clock, options).value();
+        store = Store::open(cache, clock, options).value();
         RecoveryReport report = store->load().value();
         index_ = std::make_unique<StoreLiveIndex>(*store);
         compaction_ = std::make_unique<Compaction>(store->segments(), store->log(), *index_, clock);
@@ -236,6 +237,7 @@ class TieredStore {
     }
 
     SimDisk disk;
+    FileCache cache{disk};
     TestClock clock;
     Store::Options options;
     Model model;

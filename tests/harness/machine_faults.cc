@@ -1,13 +1,18 @@
-// A library for LD_PRELOAD that gives one process a faulty disk, a wrong wall clock or a new boot id.
+// A library for LD_PRELOAD that gives one process a faulty disk, a file system that lacks features, a wrong
+// wall clock or a new boot id.
 //
 // machine_faults.py controls it through the file that TORC_FAULTS names, which both map into memory. Only
 // files whose path begins with `Faults::path_prefix` and contains `Faults::path_part` are affected.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <climits>
@@ -30,6 +35,16 @@ struct Faults {
     std::atomic<int64_t> sync_delay_ms;
     std::atomic<int64_t> read_delay_ms;
     std::atomic<int64_t> boot_number;
+    std::atomic<int64_t> link_errno;  // also of symbolic links
+    std::atomic<int64_t> allocate_errno;
+    std::atomic<int64_t> lock_errno;
+    std::atomic<int64_t> directory_sync_errno;
+    std::atomic<int64_t> nowait_errno;
+    std::atomic<int64_t> chmod_errno;  // also of fchown()
+    std::atomic<int64_t> statvfs_errno;
+    std::atomic<int64_t> full_errno;       // replaces ENOSPC
+    std::atomic<int64_t> reported_blocks;  // all of them free, and no inodes. -1 reports zero blocks
+    std::atomic<int64_t> max_write_bytes;
     char path_prefix[1024];
     char path_part[256];
 };
@@ -47,18 +62,22 @@ const Faults* faults = &no_faults;
     faults = static_cast<const Faults*>(mapped);
 }
 
+bool is_affected(std::string_view path) {
+    return path.starts_with(faults->path_prefix) && path.contains(faults->path_part);
+}
+
 bool is_affected(int fd) {
     char link[32];
     char target[PATH_MAX];
     std::snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     const ssize_t size = readlink(link, target, sizeof target);
-    const std::string_view path(target, size < 0 ? 0 : static_cast<size_t>(size));
-    return path.starts_with(faults->path_prefix) && path.contains(faults->path_part);
+    return is_affected(std::string_view(target, size < 0 ? 0 : static_cast<size_t>(size)));
 }
 
-bool fails(int fd, int64_t error) {
+/// `file` is a descriptor or a path.
+bool fails(auto file, int64_t error) {
     const int number = static_cast<int>(error);
-    if (number == 0 || !is_affected(fd)) return false;
+    if (number == 0 || !is_affected(file)) return false;
     errno = number;
     return true;
 }
@@ -108,14 +127,18 @@ ssize_t pread(int fd, void* into, size_t size, off_t offset) {
 ssize_t preadv2(int fd, const iovec* pieces, int count, off_t offset, int flags) {
     REAL(preadv2);
     // The server calls this with RWF_NOWAIT, which gives up where a read would wait.
-    if (fails(fd, faults->read_delay_ms != 0 ? EAGAIN : 0)) return -1;
+    if (fails(fd, faults->read_delay_ms != 0 ? EAGAIN : faults->nowait_errno.load())) return -1;
     return fails(fd, faults->read_errno) ? -1 : real(fd, pieces, count, offset, flags);
 }
 
 ssize_t pwritev(int fd, const iovec* pieces, int count, off_t offset) {
     REAL(pwritev);
     delay(fd, faults->write_delay_ms);
-    return fails(fd, faults->write_errno) ? -1 : real(fd, pieces, count, offset);
+    if (fails(fd, faults->write_errno)) return -1;
+    if (const auto most = static_cast<size_t>(faults->max_write_bytes); most != 0 && is_affected(fd))
+        return pwrite(fd, pieces->iov_base, std::min(pieces->iov_len, most), offset);
+    const ssize_t written = real(fd, pieces, count, offset);
+    return written < 0 && errno == ENOSPC && fails(fd, faults->full_errno) ? -1 : written;
 }
 
 int fdatasync(int fd) {
@@ -126,8 +149,55 @@ int fdatasync(int fd) {
 
 int fsync(int fd) {
     REAL(fsync);
+    struct stat status{};
+    if (fstat(fd, &status) == 0 && S_ISDIR(status.st_mode) && fails(fd, faults->directory_sync_errno))
+        return -1;
     delay(fd, faults->sync_delay_ms);
     return fails(fd, faults->sync_errno) ? -1 : real(fd);
+}
+
+int link(const char* from, const char* to) noexcept {
+    REAL(link);
+    return fails(to, faults->link_errno) ? -1 : real(from, to);
+}
+
+int symlink(const char* from, const char* to) noexcept {
+    REAL(symlink);
+    return fails(to, faults->link_errno) ? -1 : real(from, to);
+}
+
+int posix_fallocate(int fd, off_t offset, off_t size) {
+    REAL(posix_fallocate);
+    if (fails(fd, faults->allocate_errno)) return errno;
+    const int error = real(fd, offset, size);
+    return error == ENOSPC && fails(fd, faults->full_errno) ? errno : error;
+}
+
+int flock(int fd, int operation) noexcept {
+    REAL(flock);
+    return fails(fd, faults->lock_errno) ? -1 : real(fd, operation);
+}
+
+int fchmod(int fd, mode_t mode) noexcept {
+    REAL(fchmod);
+    return fails(fd, faults->chmod_errno) ? -1 : real(fd, mode);
+}
+
+int fchown(int fd, uid_t user, gid_t group) noexcept {
+    REAL(fchown);
+    return fails(fd, faults->chmod_errno) ? -1 : real(fd, user, group);
+}
+
+int statvfs(const char* path, struct statvfs* facts) noexcept {
+    using Statvfs = int (*)(const char*, struct statvfs*);
+    static const auto real = reinterpret_cast<Statvfs>(dlsym(RTLD_NEXT, "statvfs"));
+    if (fails(path, faults->statvfs_errno) || real(path, facts) != 0) return -1;
+    if (const int64_t blocks = faults->reported_blocks; blocks != 0 && is_affected(path)) {
+        facts->f_blocks = facts->f_bfree = facts->f_bavail =
+            static_cast<fsblkcnt_t>(std::max<int64_t>(blocks, 0));
+        facts->f_files = facts->f_ffree = facts->f_favail = 0;
+    }
+    return 0;
 }
 
 }  // extern "C"

@@ -13,7 +13,8 @@ import struct
 import tempfile
 
 NUMBERS = ("clock_offset_s", "read_errno", "write_errno", "sync_errno", "write_delay_ms", "sync_delay_ms",
-           "read_delay_ms", "boot_number")
+           "read_delay_ms", "boot_number", "link_errno", "allocate_errno", "lock_errno", "directory_sync_errno",
+           "nowait_errno", "chmod_errno", "statvfs_errno", "full_errno", "reported_blocks", "max_write_bytes")
 LAYOUT = struct.Struct(f"{len(NUMBERS)}q1024s256s")
 FOREVER_MS = 1 << 40  # a delay that lasts until heal()
 

@@ -42,6 +42,8 @@ torc_test(NAME process.robustness LABELS process TIMEOUT 600 ALSO asan COMMAND r
 torc_test(NAME process.full_disk LABELS process TIMEOUT 240 COMMAND ${python} ${here}/storage/full_disk_test.py ${server})
 if(NOT TORC_SANITIZE)
   torc_test(NAME process.slow_disk LABELS process TIMEOUT 120 COMMAND ${python} ${here}/storage/slow_disk_test.py ${server})
+  torc_test(NAME process.file_systems LABELS process TIMEOUT 300 COMMAND ${python} ${here}/storage/file_systems_test.py ${server} ${tool})
+  torc_test(NAME process.open_files LABELS process TIMEOUT 300 COMMAND ${python} ${here}/storage/open_files_test.py ${server} ${tool})
 endif()
 set(crash_test ${python} ${here}/storage/crash_test.py ${server} --source ${CMAKE_SOURCE_DIR} --seconds 1)
 torc_test(NAME process.crash LABELS process TIMEOUT 300 COMMAND ${crash_test} --points none --random 5)

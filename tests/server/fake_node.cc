@@ -262,7 +262,6 @@ int64_t Node::maintenance_step() {
 int64_t Node::memory_step() {
     return 1'000'000;
 }
-void Node::set_max_open_tables(size_t) {}
 bool Node::warm_step() {
     return ++FakeNode::current().warm_steps < 5;
 }

@@ -56,9 +56,11 @@ TEST(Process, ADataDirectoryIsMadeOrRefusedWithItsReason) {
     const bool lowered = ::setrlimit(RLIMIT_NOFILE, &limit) == 0;
     constexpr int64_t kTooMany = 100'000'000'000;
     const int64_t few = make_room_for_files(100).clients;
-    const auto [many, tables] = make_room_for_files(kTooMany);
+    const auto [many, data_files] = make_room_for_files(kTooMany);
     // 512 files: a quarter is ours, the rest is theirs; root may have raised the limit, though never so far.
-    ::_exit(lowered && few == 100 && many < kTooMany && many >= 384 && tables >= 32 && tables <= 256 ? 0 : 1);
+    ::_exit(lowered && few == 100 && many < kTooMany && many >= 384 && data_files >= 64 && data_files <= 512
+                ? 0
+                : 1);
 }
 
 TEST(Process, AHardLimitOnOpenFilesLimitsTheClients) {
@@ -76,7 +78,7 @@ TEST(Process, TheLimitIsRaisedWhereItMayBe) {
     }
     rlimit after{};
     ::getrlimit(RLIMIT_NOFILE, &after);
-    EXPECT_GT(after.rlim_cur, 256u);
+    EXPECT_GE(after.rlim_cur, std::min<rlim_t>(before.rlim_max, 1 << 20));
     ::setrlimit(RLIMIT_NOFILE, &before);
 }
 

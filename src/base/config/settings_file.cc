@@ -39,11 +39,13 @@ Result<void> replace_settings_file(const std::string& path, std::string_view byt
     if (!file) return give_up(file.error());
     if (const auto written = (*file)->write_at(0, {&bytes, 1}); !written) return give_up(written.error());
     if (const auto synced = (*file)->sync(); !synced) return give_up(synced.error());
-    if (is_there && ::fchown(made.get(), old.st_uid, old.st_gid) != 0 && errno != EPERM)
+    // Only root may give a file away, and some file systems have neither owners nor modes.
+    const auto is_refused = [] { return errno == EPERM || errno == EOPNOTSUPP || errno == ENOSYS; };
+    if (is_there && ::fchown(made.get(), old.st_uid, old.st_gid) != 0 && !is_refused())
         return failed("chown");
     const mode_t kept_mode = old.st_mode & (has_secrets ? 07770 : 07777);
     const mode_t new_mode = has_secrets ? kOwnerMode : kUsualMode;
-    if (::fchmod(made.get(), is_there ? kept_mode : new_mode) != 0) return failed("chmod");
+    if (::fchmod(made.get(), is_there ? kept_mode : new_mode) != 0 && !is_refused()) return failed("chmod");
     if (const auto renamed = disk.rename(draft, path); !renamed) return give_up(renamed.error());
     return disk.sync_directory(std::filesystem::absolute(path).parent_path());
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -19,6 +20,7 @@
 #include <atomic>
 
 #include "base/io/disk.h"
+#include "base/io/file_cache.h"
 #include "base/io/log.h"
 
 namespace torc {
@@ -97,6 +99,7 @@ class PosixFile : public File {
                 if (errno == EINTR) continue;
                 return system_error(errno, "cannot write to", path_);
             }
+            if (written == 0) return system_error(ENOSPC, "cannot write to", path_);
             offset += static_cast<uint64_t>(written);
             size_t left = static_cast<size_t>(written);
             while (piece < pieces.size() && left >= pieces[piece].size() - done) {
@@ -227,9 +230,13 @@ class PosixDisk : public Disk {
     }
 
     Result<void> hard_link(const std::string& existing, const std::string& link) override {
-        if (::link(existing.c_str(), link.c_str()) != 0)
-            return system_error(errno, fmt::format("cannot link {} as", existing), link);
-        return {};
+        if (::link(existing.c_str(), link.c_str()) == 0) return {};
+        const int number = errno;
+        Error error = system_error(number, fmt::format("cannot link {} as", existing), link).error();
+        // Like EPERM, these say that no link is possible here, whereas a copy may be (copy_queue.h).
+        if (number == EXDEV || number == EMLINK || number == EOPNOTSUPP || number == ENOSYS)
+            error.kind = ErrorKind::refused;
+        return fail(error);
     }
 
     Result<std::vector<std::string>> list(const std::string& directory) override {
@@ -285,6 +292,9 @@ class PosixDisk : public Disk {
         struct statvfs info;
         if (::statvfs(directory.c_str(), &info) != 0)
             return system_error(errno, "cannot stat the file system of", directory);
+        // As on FUSE volumes without statfs, and on a tmpfs without a size.
+        if (info.f_blocks == 0)
+            return fail(ErrorKind::refused, directory + ": the file system doesn't report its size");
         return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
     }
 
@@ -309,7 +319,11 @@ class PosixDisk : public Disk {
                         fmt::format("{} is in use by another process (it holds {}); stop that one or "
                                     "choose another `dir`",
                                     path, name));
-        return system_error(errno, "cannot lock", name);
+        Error error = system_error(errno, "cannot lock", name).error();
+        error.message +=
+            ". Without a lock, two processes could destroy each other's data. Choose another directory, or "
+            "mount this one with local locks (NFS: local_lock=flock, SMB: nobrl)";
+        return fail(error);
     }
 
     static Result<std::unique_ptr<File>> open_with(const std::string& path, int flags,
@@ -335,9 +349,23 @@ class PosixDisk : public Disk {
 
 }  // namespace
 
+FileCache& posix_file_cache() {
+    // Never destroyed, because static objects and detached threads may still have files at exit.
+    static auto* const cache = new FileCache(*new PosixDisk);
+    return *cache;
+}
+
 Disk& posix_disk() {
-    static PosixDisk disk;
-    return disk;
+    return posix_file_cache();
+}
+
+size_t raise_open_file_limit() {
+    constexpr rlim_t kUsualLimit = 1024;
+    constexpr rlim_t kEnough = 1 << 20;  // child processes inherit the limit, and some loop up to it
+    rlimit limit{};
+    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return kUsualLimit;
+    const rlimit raised{std::max(limit.rlim_cur, std::min(limit.rlim_max, kEnough)), limit.rlim_max};
+    return ::setrlimit(RLIMIT_NOFILE, &raised) == 0 ? raised.rlim_cur : limit.rlim_cur;
 }
 
 }  // namespace torc

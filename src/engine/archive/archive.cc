@@ -25,8 +25,7 @@ uint64_t bytes_of_notes(const std::vector<ChainNote>& notes) {
     return notes.empty() ? 0 : bytes - notes.back().bytes.size();
 }
 
-Result<uint64_t> size_of_archived(Disk& disk, const std::string& path) {
-    const auto file = disk.open(path, false);
+Result<uint64_t> size_of_opened(const Result<std::shared_ptr<File>>& file) {
     return file ? (*file)->size() : fail(file.error());
 }
 
@@ -61,6 +60,7 @@ void Archive::open(bool has_gaps) {
             log_warning("The retained log is removed: {}", loaded.error().message);
         return drop_all();
     }
+    drop_incomplete_bases();
     if (has_gaps) end_chain("the start has found records missing");
     end_if_marked();
     collect();
@@ -91,9 +91,10 @@ Result<void> Archive::load() {
 
 // ---- growing
 
-Result<void> Archive::link(const Chain& chain, const ChainFile& file) {
-    const auto linked = disk_.hard_link(path_in(segments_.directory(), file.name),
-                                        path_in(archive_folder(segments_.directory(), chain.id), file.name));
+Result<void> Archive::link(const Chain& chain, const std::string& name, CopyQueue& copies) {
+    const auto linked = copies.link_or_queue(path_in(segments_.directory(), name),
+                                             path_in(archive_folder(segments_.directory(), chain.id), name));
+    has_copies_ |= !copies.empty();
     // Names aren't reused within a chain, so this is the same file.
     return linked || linked.error().kind == ErrorKind::exists ? Result<void>() : linked;
 }
@@ -102,13 +103,13 @@ Result<void> Archive::link(const Chain& chain, const ChainFile& file) {
 Result<void> Archive::link_base(const Chain& chain, Manifest& manifest) {
     const auto link_file = [&](const std::string& name, uint64_t& bytes) -> Result<void> {
         const std::string path = path_in(archive_folder(segments_.directory(), chain.id), name);
-        auto linked = link(chain, {name, bytes});
+        auto linked = link(chain, name, copies_);
         if (!linked && linked.error().kind != ErrorKind::not_found) return linked;
         if (!linked && !disk_.exists(path)) {  // an earlier base may still have the file
             log_warning("{} is missing: backups lack its keys", path_in(segments_.directory(), name));
             if (const auto created = disk_.create(path); !created) return fail(created.error());
         }
-        const auto size = size_of_archived(disk_, path);
+        const auto size = size_of_opened(open_file(path));
         if (!size) return fail(size.error());
         bytes = std::min(bytes, *size);
         return {};
@@ -117,7 +118,18 @@ Result<void> Archive::link_base(const Chain& chain, Manifest& manifest) {
         if (auto linked = link_file(segment_file_name(segment.id), segment.bytes); !linked) return linked;
     for (ManifestTable& table : manifest.tables)
         if (auto linked = link_file(table_file_name(table.id), table.bytes); !linked) return linked;
-    return {};
+    return copies_.check_room(path_);
+}
+
+Result<void> Archive::copy_step() {
+    if (!is_copying()) return {};
+    Result<void> copied = copies_.step();
+    if (is_copying()) return {};
+    drop_incomplete_bases();
+    for (const Chain& chain : history_.chains)
+        if (copied) copied = disk_.sync_directory(archive_folder(segments_.directory(), chain.id));
+    remove_unnamed();
+    return copied;
 }
 
 bool Archive::lacks_restored_file(const Chain& chain, const Manifest& manifest) const {
@@ -125,7 +137,7 @@ bool Archive::lacks_restored_file(const Chain& chain, const Manifest& manifest) 
     return std::ranges::any_of(files_of({0, manifest}), [&](const ChainFile& listed) {
         const auto found = std::ranges::lower_bound(archived, listed.name, {}, &ChainFile::name);
         return found != archived.end() && found->name == listed.name && found->bytes < listed.bytes &&
-               size_of_archived(disk_, path_in(segments_.directory(), listed.name)) == listed.bytes;
+               size_of_opened(open_file(path_in(segments_.directory(), listed.name))) == listed.bytes;
     });
 }
 
@@ -156,8 +168,10 @@ void Archive::collect() {
             return end_chain(fmt::format("{} doesn't follow it", segments_.segment_path(info.id)));
         const uint64_t link_hash = hash64(fmt::to_string(chain->end().link), rng_.next());
         const ChainSegment segment{info.id, info.bytes, info.lowest_lsn, info.highest_lsn, link_hash};
-        if (const auto linked = link(*chain, file_of(segment)); !linked)
-            return end_chain(linked.error().message);
+        CopyQueue copy(disk_);
+        Result<void> linked = link(*chain, file_of(segment).name, copy);
+        if (linked) linked = copy.finish();
+        if (!linked) return end_chain(linked.error().message);
         chain->log.push_back(segment);
         // The next segment may have more records of the last millisecond.
         chain->until_ms = std::max(chain->until_ms, ms_of_lsn(info.highest_lsn) - 1);
@@ -183,6 +197,8 @@ Result<void> Archive::seal(int64_t now_ms, bool with_base, bool may_renew_base) 
     if (!history_.chains.empty()) time_ms = std::max(time_ms, history_.chains.back().until_ms);
     if (with_base || live_chain() == nullptr) {
         if (auto added = add_base(time_ms, *manifest, may_renew_base); !added) {
+            copies_.clear();
+            drop_incomplete_bases();
             remove_unnamed();
             return added;
         }
@@ -252,6 +268,24 @@ void Archive::end_chain(std::string_view why) {
     (void)store();
 }
 
+void Archive::drop_incomplete_bases() {
+    size_t dropped = 0;
+    for (Chain& chain : history_.chains) {
+        const std::string folder = archive_folder(segments_.directory(), chain.id);
+        const auto names = disk_.list(folder);
+        if (!names) continue;
+        const auto is_there = [&](const ChainFile& file) {
+            return std::ranges::binary_search(*names, file.name);
+        };
+        dropped += std::erase_if(chain.bases, [&](const ChainBase& base) {
+            return !std::ranges::all_of(files_of(base), is_there);
+        });
+    }
+    if (dropped == 0) return;
+    log_warning("The retained log loses {} of its bases, because their files weren't all copied", dropped);
+    (void)store();
+}
+
 void Archive::drop_before(Lsn lsn) {
     std::vector<Chain>& chains = history_.chains;
     bool has_changed = std::erase_if(chains, [lsn](const Chain& chain) {
@@ -273,6 +307,7 @@ void Archive::drop_oldest_chain() {
 
 void Archive::drop_all() {
     history_.chains.clear();
+    copies_.clear();
     if (!disk_.exists(path_)) return;
     (void)disk_.remove(path_in(path_, kChainsFileName));
     (void)disk_.sync_directory(path_);
@@ -294,6 +329,7 @@ Result<void> Archive::store() {
 }
 
 void Archive::remove_unnamed() {
+    if (is_copying()) return;  // copy_step() calls this at its end
     for (const std::string& name : disk_.list(path_).value_or(std::vector<std::string>())) {
         if (name == kChainsFileName || name == kArchiveBreakName) continue;
         const std::string folder = path_in(path_, name);

@@ -4,6 +4,9 @@
 //   <dir>/archive/CHAINS           the chains (node_history.h); replaced after the links are synced
 //   <dir>/archive/<chain>/<name>   the segments and tables of one chain
 //
+// Where the file system refuses hard links, the archive has copies. A log segment is copied at once. A base
+// is copied by copy_step(), and is dropped if that fails or the process ends first.
+//
 // A chain never has a gap, because collect() runs between sealing and compaction, and because the archive is
 // removed when it can't keep up. All calls block on the disk. One thread at a time; seal() and collect() only
 // on the thread that seals, merges and compacts.
@@ -13,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/io/copy_queue.h"
 #include "base/random/rng.h"
 #include "base/result.h"
 #include "engine/archive/node_history.h"
@@ -41,6 +45,11 @@ class Archive {
     /// Seals the log, so that the live chain reaches `now_ms`. Adds a base if `with_base`, and begins a chain
     /// with one if none is live. `may_renew_base`: a base that no record follows may get the present files.
     Result<void> seal(int64_t now_ms, bool with_base, bool may_renew_base);
+    /// True while files of a base wait for copy_step().
+    bool is_copying() const { return !copies_.empty(); }
+    Result<void> copy_step();
+    /// Opens a file in an archive_folder(), also one that isn't copied yet.
+    Result<std::shared_ptr<File>> open_file(const std::string& path) const { return copies_.open(path); }
     /// The present version. It is recorded if it differs from the last.
     void note_functions(ChainNote note);
     void note_ring(ChainNote note);
@@ -54,11 +63,14 @@ class Archive {
 
     /// The size of the files that the data directory itself no longer has, and of the notes.
     uint64_t own_bytes();
+    /// True if this run has found that the archive needs copies, all of which take disk space.
+    bool has_copies() const { return has_copies_; }
 
   private:
     Chain* growing_chain();
     Result<void> load();
-    Result<void> link(const Chain& chain, const ChainFile& file);
+    Result<void> link(const Chain& chain, const std::string& name, CopyQueue& copies);
+    void drop_incomplete_bases();
     /// Links the base's files, and corrects the sizes of those that are missing or truncated.
     Result<void> link_base(const Chain& chain, Manifest& manifest);
     /// True if the chain has a missing or truncated file that the directory has whole again.
@@ -76,6 +88,8 @@ class Archive {
     Log& log_;
     Disk& disk_;
     const std::string path_;
+    CopyQueue copies_{disk_};
+    bool has_copies_ = false;
     Rng rng_;
     NodeHistory history_;
     ChainNote functions_, ring_;  // the present versions, for the next chain

@@ -9,6 +9,7 @@ namespace {
 
 constexpr int64_t kBasesPerWindow = 4;
 constexpr int64_t kBetweenBasesNs = 1'000'000'000, kAfterFailedBaseNs = 10'000'000'000;
+constexpr int64_t kPostponedBaseNs = 60'000'000'000;
 
 }  // namespace
 
@@ -51,6 +52,10 @@ void Retention::take_base(int64_t now_ms, const RetentionTerms& terms) {
     const auto sealed = archive_.seal(now_ms, true, !terms.pinned_from);
     next_base_ns_ = clock_.monotonic_ns() + (sealed ? kBetweenBasesNs : kAfterFailedBaseNs);
     if (!sealed) no_base_.say("log-retention can't take a base: " + sealed.error().message);
+}
+
+void Retention::postpone_base() {
+    next_base_ns_ = clock_.monotonic_ns() + kPostponedBaseNs;
 }
 
 void Retention::drop_by_age(int64_t now_ms, const RetentionTerms& terms) {

@@ -29,6 +29,8 @@ class Retention {
 
     /// Call it a few times a second. Returns Archive::own_bytes().
     uint64_t step(int64_t now_ms, const RetentionTerms& terms);
+    /// Takes no base for a minute, so that copies which don't fit on the disk aren't repeated all the time.
+    void postpone_base();
 
   private:
     bool is_base_due(int64_t now_ms, const RetentionTerms& terms) const;

@@ -9,6 +9,7 @@
 
 #include "base/crash_point.h"
 #include "base/hashing/hash.h"
+#include "base/io/copy_queue.h"
 #include "engine/check/table_repair.h"
 #include "engine/format/hint_file.h"
 #include "engine/format/loss_mark.h"
@@ -375,7 +376,8 @@ class Repair {
         if (auto made = disk_.make_directory(report_.set_aside); !made) return made;
         for (const auto& path : aside_) {
             const std::string name = path.substr(path.rfind('/') + 1);
-            if (auto linked = disk_.hard_link(path, path_in(report_.set_aside, name)); !linked) return linked;
+            if (auto linked = link_or_copy(disk_, path, path_in(report_.set_aside, name)); !linked)
+                return linked;
         }
         return disk_.sync_directory(report_.set_aside);
     }

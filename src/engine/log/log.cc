@@ -72,6 +72,12 @@ Result<void> copy_file(const File& from, File& to, uint64_t bytes) {
     return {};
 }
 
+/// After the disk has refused a write: true if its free space doesn't explain that, as with a quota.
+bool claims_room(SegmentSetWriter& set) {
+    constexpr uint64_t kMoreThanReserveBytes = 8 << 20;
+    return set.disk().free_bytes(set.directory()).value_or(UINT64_MAX) > kMoreThanReserveBytes;
+}
+
 std::vector<Unsynced> unsynced_segments(SpinLock& lock, const auto& segments) {
     std::vector<Unsynced> unsynced;
     const std::lock_guard guard(lock);
@@ -474,7 +480,11 @@ bool Log::flush() {
     if (state() == State::sync_failed) return false;
     if (core.flushing.exchange(true, std::memory_order_acq_rel)) return written_lsn() >= target;
     const Lsn before = written_lsn();
+    const uint64_t releases = core.segments.disk().releases();
     const bool done = write_buffer();
+    // Writers wait for the space guard, or they would use up the reserve before it learns of the limit.
+    if (core.segments.disk().releases() != releases && claims_room(core.segments))
+        limit_growth({.by_disk = appended_bytes(), .room_is_coming = true});
     // This exchange shows the bytes of every thread that found the flag taken. Those threads flush again when
     // they are notified, so the flag must be free by then.
     core.flushing.exchange(false, std::memory_order_acq_rel);

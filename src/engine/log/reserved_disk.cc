@@ -21,14 +21,15 @@ class ReservedDisk::ReservedFile final : public ForwardingFile {
 };
 
 ReservedDisk::ReservedDisk(Disk& disk, const std::string& directory)
-    : ForwardingDisk(disk), path_(directory + "/" + std::string(kReserveName)) {
+    : ForwardingDisk(disk), directory_(directory), path_(directory + "/" + std::string(kReserveName)) {
+    while (spare_files_ < kSpareFiles && disk_.exists(spare_path(spare_files_))) ++spare_files_;
     if (!disk_.exists(path_)) return;
     if (const auto file = disk_.open(path_, false)) reserved_bytes_ = (*file)->size().value_or(0);
 }
 
 Result<void> ReservedDisk::reserve(uint64_t bytes) {
     const std::lock_guard guard(mutex_);
-    auto file = disk_.exists(path_) ? disk_.open(path_, true) : disk_.create(path_);
+    auto file = disk_.exists(path_) ? disk_.open(path_, true) : create_with_spare(path_);
     if (!file) return fail(file.error());
     const auto allocated = (*file)->allocate(bytes);
     // A partial reserve is still useful.
@@ -54,8 +55,34 @@ bool ReservedDisk::release(Part part) {
     return true;
 }
 
+std::string ReservedDisk::spare_path(unsigned number) const {
+    return path_ + "-" + std::to_string(number);
+}
+
+Result<void> ReservedDisk::reserve_files() {
+    const std::lock_guard guard(mutex_);
+    for (; spare_files_ < kSpareFiles; ++spare_files_) {
+        const auto created = disk_.create(spare_path(spare_files_));
+        if (!created && created.error().kind != ErrorKind::exists) return fail(created.error());
+    }
+    return {};
+}
+
+Result<std::unique_ptr<File>> ReservedDisk::create_with_spare(const std::string& path) {
+    auto created = disk_.create(path);
+    if (created || created.error().kind != ErrorKind::no_space || spare_files_ == 0) return created;
+    if (disk_.remove(spare_path(--spare_files_))) releases_.fetch_add(1, std::memory_order_release);
+    return disk_.create(path);
+}
+
 Result<std::unique_ptr<File>> ReservedDisk::create(const std::string& path) {
-    auto file = with_reserve([&] { return disk_.create(path); });
+    const bool is_in_folder = path.rfind('/') > directory_.size();
+    auto file = with_reserve([&] {
+        auto created = disk_.create(path);
+        if (created || created.error().kind != ErrorKind::no_space || is_in_folder) return created;
+        const std::lock_guard guard(mutex_);
+        return create_with_spare(path);
+    });
     if (!file) return file;
     return std::make_unique<ReservedFile>(*this, std::move(*file));
 }

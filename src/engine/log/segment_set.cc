@@ -250,6 +250,8 @@ Result<StoredRecord> SegmentSetWriter::read(LogAddress address, uint32_t size_hi
             return fail(ErrorKind::busy, "not cached");
         }
         const auto read = segment.file->read_at(offset + have, {stored.bytes.data() + have, size - have});
+        if (!read && read.error().kind == ErrorKind::not_found)
+            return corrupt("the file is missing; expected a record");
         if (!read) return fail(read.error());
         stored.bytes.resize(have + *read);
         return stored.bytes.size() == size;

@@ -82,46 +82,9 @@ Result<void> remove_all_drafts(Disk& disk, const std::string& parent) {
     return {};
 }
 
-Result<BackupReport> link_all(SegmentSetWriter& segments, const std::string& draft,
-                              std::span<const std::string_view> others) {
-    Disk& disk = segments.disk();
-    if (auto made = disk.make_directory(draft); !made) return fail(made.error());
-    TORC_CRASH_POINT("backup.before_links");
-    const auto manifest = present_manifest(segments);
-    if (!manifest) return fail(manifest.error());
-    BackupReport report;
-    report.lsn = manifest->highest_lsn;
-    const auto link_listed = [&](const std::string& name) -> Result<void> {
-        auto linked = disk.hard_link(path_in(segments.directory(), name), path_in(draft, name));
-        if (linked || linked.error().kind != ErrorKind::not_found) return linked;
-        report.missing_files.push_back(name);
-        return {};
-    };
-    for (const auto& segment : manifest->segments) {
-        if (auto linked = link_listed(segment_file_name(segment.id)); !linked) return fail(linked.error());
-        // A missing hint file is made again from its segment by whoever opens the backup.
-        const std::string hints = segments.hint_path(segment.id);
-        if (disk.exists(hints)) {
-            if (auto linked = disk.hard_link(hints, path_in(draft, hint_file_name(segment.id))); !linked)
-                return fail(linked.error());
-        }
-        ++report.segments;
-        report.bytes += segment.bytes;
-    }
-    for (const ManifestTable& table : manifest->tables) {
-        if (auto linked = link_listed(table_file_name(table.id)); !linked) return fail(linked.error());
-        ++report.tables;
-        report.bytes += table.bytes;
-    }
-    for (const std::string_view name : others) {
-        const std::string from = path_in(segments.directory(), std::string(name));
-        if (!disk.exists(from)) continue;
-        if (auto linked = disk.hard_link(from, path_in(draft, std::string(name))); !linked) return fail(linked.error());
-    }
-    TORC_CRASH_POINT("backup.after_links");
-    // Syncs the directory as well, and with it the links.
-    if (auto stored = store_manifest(disk, draft, *manifest); !stored) return fail(stored.error());
-    return report;
+std::string folder_of(const std::string& path) {
+    const size_t slash = path.rfind('/');
+    return slash == std::string::npos ? "." : path.substr(0, slash);
 }
 
 /// True for the names that backup_path() makes.
@@ -152,7 +115,7 @@ Result<Manifest> present_manifest(SegmentSet& segments) {
 }
 
 Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::string& newest, size_t keep) {
-    const std::string parent = newest.substr(0, newest.rfind('/'));
+    const std::string parent = folder_of(newest);
     auto names = disk.list(parent);
     if (!names) return names;
     std::erase_if(*names, [&](const auto& name) { return !is_backup_name(name) || path_in(parent, name) == newest; });
@@ -181,36 +144,88 @@ std::string backup_path(Disk& disk, const std::string& data_directory, int64_t w
     return path;
 }
 
-Result<BackupReport> make_backup(SegmentSet& set, Log& log, const std::string& target,
-                                 std::span<const std::string_view> others) {
-    auto& segments = SegmentSetWriter::of(set);
-    Disk& disk = segments.disk();
+Result<std::unique_ptr<BackupJob>> BackupJob::begin(SegmentSet& segments, Log& log, const std::string& target,
+                                                    std::span<const std::string_view> others) {
+    Disk& disk = SegmentSetWriter::of(segments).disk();
     if (disk.exists(target)) return fail(ErrorKind::exists, target + ": already exists");
-    const size_t slash = target.rfind('/');
-    const std::string parent = slash == std::string::npos ? "." : target.substr(0, slash);
-    const std::string draft = target + ".tmp";
+    if (auto sealed = seal_log(segments, log); !sealed) return fail(sealed.error());
+    if (auto made = disk.make_directory(folder_of(target)); !made) return fail(made.error());
+    if (auto removed = remove_all_drafts(disk, folder_of(target)); !removed) return fail(removed.error());
+    std::unique_ptr<BackupJob> job(new BackupJob(disk, target));
+    if (auto linked = job->link_all(segments, others); !linked) {
+        job->abandon();
+        return fail(linked.error());
+    }
+    return job;
+}
 
-    if (auto sealed = seal_all(segments, log); !sealed) return fail(sealed.error());
-    if (auto made = disk.make_directory(parent); !made) return fail(made.error());
-    if (auto removed = remove_all_drafts(disk, parent); !removed) return fail(removed.error());
-    const auto report = [&]() -> Result<BackupReport> {
-        const auto held = segments.hold();
-        return link_all(segments, draft, others);
-    }();
-    if (!report) {
-        (void)remove_draft(disk, draft);  // the next backup of that name tries again
-        return fail(report.error());
+Result<void> BackupJob::link_all(SegmentSet& segments, std::span<const std::string_view> others) {
+    const auto held = SegmentSetWriter::of(segments).hold();
+    if (auto made = disk_.make_directory(draft_); !made) return made;
+    TORC_CRASH_POINT("backup.before_links");
+    auto manifest = present_manifest(segments);
+    if (!manifest) return fail(manifest.error());
+    manifest_ = std::move(*manifest);
+    report_.lsn = manifest_.highest_lsn;
+    const auto link = [&](std::string_view name, bool is_listed) -> Result<void> {
+        auto linked = copies_.link_or_queue(path_in(segments.directory(), name), path_in(draft_, name));
+        if (linked || linked.error().kind != ErrorKind::not_found) return linked;
+        if (is_listed) report_.missing_files.emplace_back(name);
+        return {};
+    };
+    for (const ManifestSegment& segment : manifest_.segments) {
+        if (auto linked = link(segment_file_name(segment.id), true); !linked) return linked;
+        // A missing hint file is made again from its segment by whoever opens the backup.
+        if (auto linked = link(hint_file_name(segment.id), false); !linked) return linked;
+        ++report_.segments;
+        report_.bytes += segment.bytes;
     }
+    for (const ManifestTable& table : manifest_.tables) {
+        if (auto linked = link(table_file_name(table.id), true); !linked) return linked;
+        ++report_.tables;
+        report_.bytes += table.bytes;
+    }
+    for (const std::string_view name : others) {
+        if (!disk_.exists(path_in(segments.directory(), name))) continue;
+        if (auto linked = link(name, false); !linked) return linked;
+    }
+    TORC_CRASH_POINT("backup.after_links");
+    return copies_.check_room(folder_of(draft_));
+}
+
+Result<bool> BackupJob::step() {
+    Result<void> done = copies_.step();
+    if (done && !copies_.empty()) return false;
+    if (done) done = commit();
+    if (done) return true;
+    abandon();
+    return fail(done.error());
+}
+
+Result<void> BackupJob::commit() {
+    // Syncs the directory as well, and with it the names of the links and copies.
+    if (auto stored = store_manifest(disk_, draft_, manifest_); !stored) return stored;
     TORC_CRASH_POINT("backup.before_rename");
-    if (auto renamed = disk.rename(draft, target); !renamed) {
-        (void)remove_draft(disk, draft);
-        return fail(renamed.error());
-    }
-    if (auto synced = disk.sync_directory(parent); !synced) return fail(synced.error());
+    if (auto renamed = disk_.rename(draft_, report_.path); !renamed) return renamed;
+    if (auto synced = disk_.sync_directory(folder_of(draft_)); !synced) return synced;
     TORC_CRASH_POINT("backup.after_rename");
-    BackupReport done = *report;
-    done.path = target;
-    return done;
+    return {};
+}
+
+void BackupJob::abandon() {
+    copies_.clear();
+    (void)remove_draft(disk_, draft_);  // the next backup tries again
+}
+
+Result<BackupReport> make_backup(SegmentSet& segments, Log& log, const std::string& target,
+                                 std::span<const std::string_view> others) {
+    const auto job = BackupJob::begin(segments, log, target, others);
+    if (!job) return fail(job.error());
+    for (;;) {
+        const auto is_done = (*job)->step();
+        if (!is_done) return fail(is_done.error());
+        if (*is_done) return (*job)->report();
+    }
 }
 
 }  // namespace torc

@@ -28,13 +28,21 @@ SpaceGuard::SpaceGuard(SegmentSet& segments, Log& log, const Clock& clock)
     period_began_ns_ = clock_.monotonic_ns();
 }
 
-SpaceGuard::Use SpaceGuard::measure() const {
+SpaceGuard::Use SpaceGuard::reported_use() const {
     const uint64_t buffered = log_.buffered_bytes();
     const uint64_t free =
         std::min(segments_.disk().free_bytes(segments_.directory()).value_or(kUnlimited), kUnlimited);
     return {.total = segments_.total_bytes() + buffered,
             .live = segments_.live_bytes(),
             .free = free > buffered ? free - buffered : 0};
+}
+
+SpaceGuard::Use SpaceGuard::measure() const {
+    Use use = reported_use();
+    use.is_at_hidden_limit = failed_refills_ != 0;
+    if (use.is_at_hidden_limit && !lacks_inodes_)
+        use.free = std::min(use.free, segments_.disk().reserved_bytes());
+    return use;
 }
 
 uint64_t SpaceGuard::floor_of(const Use& use, const CompactionLimits& configured) {
@@ -45,8 +53,9 @@ uint64_t SpaceGuard::floor_of(const Use& use, const CompactionLimits& configured
 }
 
 bool SpaceGuard::is_short(const Use& use, const CompactionLimits& configured) {
-    return use.free <
-           floor_of(use, configured) + kHeadStart * configured.segment_bytes + configured.checkpoint_bytes;
+    return use.is_at_hidden_limit || use.free < floor_of(use, configured) +
+                                                    kHeadStart * configured.segment_bytes +
+                                                    configured.checkpoint_bytes;
 }
 
 CompactionLimits SpaceGuard::limits(const CompactionLimits& configured) {
@@ -83,6 +92,8 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     const int64_t now = clock_.monotonic_ns();
     if (is_working && now - looked_at_ns_ < kRhythmNs) return;
     looked_at_ns_ = now;
+    keep_reserve(configured);
+    is_working |= failed_refills_ == 1;  // one failure may not last
     const uint64_t appended = log_.appended_bytes();
     const Use use = measure();
     uint64_t by_bound = room_by_bound(use, appended, configured);
@@ -90,6 +101,7 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
 
     const uint64_t floor = floor_of(use, configured);
     uint64_t by_disk = use.free - std::min(use.free, floor + configured.checkpoint_bytes);
+    if (use.is_at_hidden_limit) by_disk = 0;
     // A small delta can make a large page dirty. Until the next look, the floor covers those pages.
     is_short_ = is_short(use, configured);
     dirty_limit_bytes_ = is_short_ ? 0 : configured.checkpoint_bytes + floor / 2;
@@ -110,7 +122,11 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     }
     is_working |= is_short_ && has_spare_files_;
     is_refusing_ = by_disk == 0 && !is_working;
-    if (is_refusing_)
+    if (is_refusing_ && use.is_at_hidden_limit)
+        full_.say(fmt::format("The disk is full: {}. Writes that add data are refused; deletions still work",
+                              lacks_inodes_ ? "it has no free inodes, or a quota on files is used up"
+                                            : "it takes no more data, perhaps because of a quota"));
+    else if (is_refusing_)
         full_.say(
             fmt::format("The disk is full: {} MB are free, {} MB are reserved for compaction. Writes that "
                         "add data are refused; deletions still work",
@@ -122,7 +138,6 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     if (has_spare_files_ && !is_short_) by_bound = std::min(by_bound, by_disk / 2);
     log_.limit_growth(
         {.by_bound = appended + by_bound, .by_disk = appended + by_disk, .room_is_coming = is_working});
-    keep_reserve(use, configured);
     trim_slow_log(use, appended, configured);
 }
 
@@ -148,16 +163,23 @@ bool SpaceGuard::close_dead_segment() {
     return worth_it && log_.roll().has_value();
 }
 
-void SpaceGuard::keep_reserve(const Use& use, const CompactionLimits& configured) {
+/// Other errors than a lack of space are ignored, because a later call tries again.
+void SpaceGuard::keep_reserve(const CompactionLimits& configured) {
+    const auto lacks_space = [](const Result<void>& done) {
+        return !done && done.error().kind == ErrorKind::no_space;
+    };
     ReservedDisk& disk = segments_.disk();
+    lacks_inodes_ = lacks_space(disk.reserve_files()) && disk.spare_files() < ReservedDisk::kSpareFiles / 2;
+    bool is_limited = lacks_inodes_;
     const uint64_t wanted = std::clamp(configured.segment_bytes / 4, kMinReserve, kMaxReserve);
-    const uint64_t have = disk.reserved_bytes();
-    if (have >= wanted) return;
-    // A failure is ignored, because a later call tries again.
-    if (!is_short(use, configured))
-        (void)disk.reserve(wanted);
-    else if (use.free >= std::max(kMinReserve, 3 * have))  // more than the half that was just released
-        (void)disk.reserve(std::min(wanted, (have + use.free) / 2));
+    if (const uint64_t have = disk.reserved_bytes(); have < wanted) {
+        const Use use = reported_use();
+        if (!is_short(use, configured))
+            is_limited |= lacks_space(disk.reserve(wanted));
+        else if (use.free >= std::max(kMinReserve, 3 * have))  // more than the half that was just released
+            (void)disk.reserve(std::min(wanted, (have + use.free) / 2));
+    }
+    failed_refills_ = is_limited ? failed_refills_ + 1 : 0;
 }
 
 }  // namespace torc

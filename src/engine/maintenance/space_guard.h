@@ -8,8 +8,10 @@
 //   disk     The space below the floor is for compaction and deletions. Writers wait at the floor while
 //            compaction can make room, and are refused when it can't. The reserve (reserved_disk.h)
 //            helps if another process has filled the disk.
+//   hidden   A quota or a lack of inodes doesn't show in the free space. The disk counts as full while the
+//            reserve can't be refilled, or half of its spare files are gone.
 //
-// Both leave room for the next checkpoint, which doesn't wait at them: until it is complete, compaction can't
+// All leave room for the next checkpoint, which doesn't wait at them: until it is complete, compaction can't
 // take the segments with page deltas. It waits only if somebody else has taken that room.
 //
 // Writers don't wait for a bound that compaction can't reach, as when tombstones or damage pin segments.
@@ -60,14 +62,17 @@ class SpaceGuard {
         uint64_t total = 0;  // of the segments, with what is still buffered
         uint64_t live = 0;
         uint64_t free = 0;  // of the file system, without what is buffered
+        bool is_at_hidden_limit = false;
     };
+    /// Takes the file system's word for the free space.
+    Use reported_use() const;
     Use measure() const;
     /// The bytes that stay free for compaction, merges and deletions.
     static uint64_t floor_of(const Use& use, const CompactionLimits& configured);
     static bool is_short(const Use& use, const CompactionLimits& configured);
     uint64_t room_by_bound(const Use& use, uint64_t appended, const CompactionLimits& configured);
     void trim_slow_log(const Use& use, uint64_t appended, const CompactionLimits& configured);
-    void keep_reserve(const Use& use, const CompactionLimits& configured);
+    void keep_reserve(const CompactionLimits& configured);
 
     SegmentSetWriter& segments_;
     Log& log_;
@@ -83,6 +88,8 @@ class SpaceGuard {
     uint64_t appended_before_period_ = 0;
     int64_t trims_until_ns_ = 0;
     uint64_t dirty_limit_bytes_ = 0;
+    uint64_t failed_refills_ = 0;  // consecutive calls of keep_reserve() that met a hidden limit
+    bool lacks_inodes_ = false;    // that limit is on files and not on bytes
     bool has_room_for_checkpoint_ = true;
     bool is_short_ = false;
     bool is_holding_ = false;

@@ -66,20 +66,19 @@ constexpr uint64_t kLargestBlockWithoutWaiting = uint64_t{32} * 1024;
 }  // namespace
 
 Result<std::shared_ptr<Table>> Table::open(TableFiles& files, uint64_t id) {
-    const auto file = files.open(id);
+    auto file = files.disk().open(files.path_of(id), false);
     if (!file) return fail(file.error());
     const auto size = (*file)->size();
     auto footer = size ? read_either_footer(files, id, **file, *size, nullptr) : fail(size.error());
-    if (!footer) {
-        files.forget(id, false);
-        return fail(footer.error());
-    }
-    return std::shared_ptr<Table>(new Table(files, id, *size, std::move(*footer)));
+    if (!footer) return fail(footer.error());
+    return std::shared_ptr<Table>(new Table(files, id, std::move(*file), *size, std::move(*footer)));
 }
 
-Table::Table(TableFiles& files, uint64_t id, uint64_t file_bytes, TableFooter footer)
+Table::Table(TableFiles& files, uint64_t id, std::unique_ptr<File> file, uint64_t file_bytes,
+             TableFooter footer)
     : files_(files),
       id_(id),
+      file_(std::move(file)),
       file_bytes_(file_bytes),
       footer_(std::move(footer)),
       indexes_(footer_.parts.size()) {
@@ -93,7 +92,7 @@ Table::~Table() {
         if (index) bytes += index->memory_bytes();
     }
     files_.count_bytes(-bytes);
-    files_.forget(id_, is_retired_.load(std::memory_order_relaxed));
+    if (is_retired_.load(std::memory_order_relaxed)) files_.retire(id_);
 }
 
 int64_t Table::footer_memory() const {
@@ -123,26 +122,20 @@ uint64_t Table::entries(SpaceId space) const {
 }
 
 Result<bool> Table::has_sound_footer(uint64_t locator_offset) const {
-    const auto file = files_.open(id_);
-    if (!file) return fail(file.error());
-    const auto footer = read_footer_copy(files_, id_, **file, file_bytes_, locator_offset, nullptr);
+    const auto footer = read_footer_copy(files_, id_, *file_, file_bytes_, locator_offset, nullptr);
     if (!footer && footer.error().kind != ErrorKind::corrupt) return fail(footer.error());
     return footer.has_value();
 }
 
 Result<std::string> Table::read_annex() const {
-    const auto file = files_.open(id_);
-    if (!file) return fail(file.error());
     std::string annex;
-    if (auto footer = read_either_footer(files_, id_, **file, file_bytes_, &annex); !footer)
+    if (auto footer = read_either_footer(files_, id_, *file_, file_bytes_, &annex); !footer)
         return fail(footer.error());
     return annex;
 }
 
 Result<void> Table::read(uint64_t offset, uint64_t bytes, std::string& into) const {
-    const auto file = files_.open(id_);
-    if (!file) return fail(file.error());
-    return read_table_bytes(**file, offset, bytes, into);
+    return read_table_bytes(*file_, offset, bytes, into);
 }
 
 bool Table::unpack(std::string_view frame, uint64_t offset, std::string& raw) const {
@@ -354,10 +347,9 @@ std::optional<TableLookup> Table::try_find(SpaceId space, const KeyRef& key, Tab
     if (index == nullptr) return std::nullopt;
     const auto block = candidate(*part, *index, point);
     if (!block) return not_found(point);
-    const auto file = block->bytes <= kLargestBlockWithoutWaiting ? files_.cached(id_) : nullptr;
-    if (file == nullptr) return std::nullopt;
+    if (block->bytes > kLargestBlockWithoutWaiting) return std::nullopt;
     buffer.stored.resize(block->bytes);
-    if (!file->try_read_at(block->offset, buffer.stored)) return std::nullopt;
+    if (!file_->try_read_at(block->offset, buffer.stored)) return std::nullopt;
     return search(*block, space, key, buffer);
 }
 

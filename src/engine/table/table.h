@@ -86,7 +86,8 @@ class Table {
         TableRange range;
     };
 
-    Table(TableFiles& files, uint64_t id, uint64_t file_bytes, TableFooter footer);
+    Table(TableFiles& files, uint64_t id, std::unique_ptr<File> file, uint64_t file_bytes,
+          TableFooter footer);
 
     /// The last part that begins at or before the point, if there is one.
     std::optional<size_t> part_at(const TablePoint& point) const;
@@ -126,6 +127,7 @@ class Table {
 
     TableFiles& files_;
     const uint64_t id_;
+    const std::unique_ptr<File> file_;
     const uint64_t file_bytes_;
     const TableFooter footer_;
     mutable std::vector<std::atomic<const TableIndex*>> indexes_;  // for each part; owned, and set once

@@ -1,5 +1,5 @@
-// The state that all tables of one data directory share: a bounded cache of open files, the count of their
-// memory, and the list of files that wait to be removed.
+// The state that all tables of one data directory share: the count of their memory, and the list of files
+// that wait to be removed.
 //
 // Thread-safe. It must outlive its tables, cursors and writers.
 #pragma once
@@ -7,11 +7,8 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <list>
-#include <memory>
 #include <mutex>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "base/io/disk.h"
@@ -22,9 +19,7 @@ namespace torc {
 
 struct TableFileStats {
     uint64_t memory_bytes = 0;  // footers, indexes and filters
-    uint64_t open_files = 0;
-    uint64_t file_opens = 0;     // since the start, like the following
-    uint64_t block_reads = 0;    // by point lookups
+    uint64_t block_reads = 0;   // by point lookups, since the start
     uint64_t useless_reads = 0;  // of those: the filter let an absent key pass
 };
 
@@ -34,8 +29,6 @@ class TableFiles {
         std::string directory;
         uint64_t directory_id = 0;
         uint64_t hash_seed = 0;  // of KeyRef::hash
-        /// Files that stay open between reads. Each running read may hold one more.
-        size_t max_open_files = 1100;
         /// Called from any thread with each change of TableFileStats::memory_bytes. May be empty.
         std::function<void(int64_t)> count_bytes = {};
     };
@@ -49,7 +42,6 @@ class TableFiles {
     /// Ties a file's checksums to its name and directory, so that a foreign file is never believed.
     uint64_t checksum_seed(uint64_t id) const;
 
-    void set_max_open_files(size_t count);
     /// Removes the files of tables that were retired (Table::retire()) and are no longer used. Blocks on the
     /// disk. Returns how many it removed; a file that can't be removed is tried again by the next call.
     size_t remove_retired();
@@ -59,25 +51,17 @@ class TableFiles {
 
   private:
     friend class Table;
-    using OpenFiles = std::list<std::pair<uint64_t, std::shared_ptr<File>>>;
 
-    /// Null if the file isn't open. Never blocks on the disk.
-    std::shared_ptr<File> cached(uint64_t id);
-    Result<std::shared_ptr<File>> open(uint64_t id);
-    void forget(uint64_t id, bool is_retired);
+    void retire(uint64_t id);
     void count_bytes(int64_t change);
-    /// Returns the least recently used files above `count`, for the caller to close without the mutex.
-    OpenFiles take_above(size_t count);
 
     Disk& disk_;
-    Options options_;  // max_open_files is under mutex_
-    mutable std::mutex mutex_;
-    OpenFiles open_;  // the most recently used first
-    std::unordered_map<uint64_t, OpenFiles::iterator> by_id_;
+    const Options options_;
+    std::mutex mutex_;  // guards retired_
     std::vector<uint64_t> retired_;
     std::atomic<uint64_t> kept_below_{0};
     std::atomic<int64_t> memory_bytes_{0};
-    std::atomic<uint64_t> file_opens_{0}, block_reads_{0}, useless_reads_{0};
+    std::atomic<uint64_t> block_reads_{0}, useless_reads_{0};
 };
 
 }  // namespace torc

@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/io/copy_queue.h"
 #include "base/memory/machine_limits.h"
 #include "engine/format/hint_file.h"
 #include "engine/format/home_record.h"
@@ -158,6 +159,9 @@ Result<void> link_into(const std::string& directory, const std::string& name, co
     if (error) return fail(ErrorKind::corrupt, fmt::format("{}: {}", target, error.message()));
     std::filesystem::create_symlink(resolved, path_in(directory, name), error);
     if (!error) return {};
+    if (error == std::errc::operation_not_permitted || error == std::errc::operation_not_supported ||
+        error == std::errc::function_not_supported)
+        return link_or_copy(scratch_disk(), resolved, path_in(directory, name));
     return fail(ErrorKind::io, fmt::format("{}: {}", path_in(directory, name), error.message()));
 }
 

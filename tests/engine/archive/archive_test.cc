@@ -234,5 +234,47 @@ TEST(ArchiveFaults, NoFailureOrPowerLossLeavesAChainWithAGap) {
     }
 }
 
+TEST_F(ArchiveTest, WithoutLinksItCopiesWhileCompactionGoesOn) {
+    node.linking.has_links = false;
+    node.archive->drop_all();
+    ASSERT_TRUE(node.seal());
+    node.write("second");
+    node.maintain();
+    ASSERT_TRUE(node.archive->is_copying());
+    for (const ChainFile& file : node.chain().files()) {
+        const auto opened =
+            node.archive->open_file(path_in(archive_folder("data", node.chain().id), file.name));
+        EXPECT_EQ(opened.value()->size(), file.bytes);
+    }
+    while (node.archive->is_copying()) ASSERT_TRUE(node.archive->copy_step());
+    disk.power_loss(1);
+    node.start();
+    ASSERT_EQ(node.chain().bases.size(), 1u);
+    EXPECT_EQ(node.archived_contents(), node.store.contents());
+}
+
+TEST(ArchiveWithoutLinks, ABaseIsWholeOrDroppedAfterAnyFailureOrPowerLoss) {
+    for (uint64_t n = 2;; ++n) {
+        const bool loses_power = n % 2 != 0;
+        SimDisk disk(n);
+        SimClock clock;
+        ArchivedStore node(disk, clock);
+        node.linking.has_links = false;
+        node.start();
+        for (const char* value : {"first", "second", "third"}) node.write(value);
+        ASSERT_TRUE(node.seal());
+        const uint64_t failing = disk.operations() + n / 2;
+        loses_power ? disk.stop_at(failing) : disk.fail_at(failing, ErrorKind::io, false);
+        while (node.archive->is_copying()) (void)node.archive->copy_step();
+        if (disk.operations() < failing && !disk.stopped()) break;
+        if (loses_power) disk.power_loss(n);
+        disk.clear_faults();
+        if (loses_power) node.start();
+        ASSERT_TRUE(node.seal(node.chain().bases.empty())) << n;
+        while (node.archive->is_copying()) ASSERT_TRUE(node.archive->copy_step());
+        ASSERT_EQ(node.archived_contents(), node.store.contents()) << n;
+    }
+}
+
 }  // namespace
 }  // namespace torc

@@ -9,6 +9,7 @@
 #include "engine/archive/archive.h"
 #include "engine/archive/retention.h"
 #include "engine/format/segment_file.h"
+#include "tests/engine/linkless_disk.h"
 #include "tests/engine/mini_store.h"
 
 namespace torc {
@@ -19,7 +20,7 @@ struct ArchivedStore {
         .segment_bytes = MiniStore::kSegmentBytes, .max_space_percent = 100, .slack_segments = 0};
 
     ArchivedStore(SimDisk& disk_in, SimClock& clock_in, const std::string& path = MiniStore::kPath)
-        : disk(disk_in), clock(clock_in), directory(path), store(disk, clock, path) {}
+        : disk(disk_in), clock(clock_in), directory(path), store(linking, clock, path) {}
 
     /// Also a restart, without a clean shutdown.
     void start(uint64_t node = kNode) {
@@ -71,6 +72,7 @@ struct ArchivedStore {
     }
 
     SimDisk& disk;
+    LinklessDisk linking{disk};
     SimClock& clock;
     std::string directory;
     MiniStore store;

@@ -49,6 +49,36 @@ TEST_F(ReservedDiskTest, AProgramThatTakesAllFreeSpaceGetsOnlyHalfEachTime) {
     }
 }
 
+/// Has no inode left but those that removals free.
+struct DiskWithoutInodes final : ForwardingDisk {
+    using ForwardingDisk::ForwardingDisk;
+    Result<std::unique_ptr<File>> create(const std::string& path) override {
+        if (free_inodes == 0) return fail(ErrorKind::no_space, "no inode for " + path);
+        --free_inodes;
+        return disk_.create(path);
+    }
+    Result<void> remove(const std::string& path) override {
+        ++free_inodes;
+        return disk_.remove(path);
+    }
+    unsigned free_inodes = 0;
+};
+
+TEST_F(ReservedDiskTest, SpareFilesGoToTheDirectoryItselfAndNotToBackups) {
+    ASSERT_TRUE(disk.reserve_files());
+    ASSERT_TRUE(disk.release());
+    ASSERT_TRUE(disk.make_directory("data/backups"));
+    DiskWithoutInodes exhausted(real);
+    ReservedDisk next(exhausted, "data");
+    EXPECT_FALSE(next.create("data/backups/a"));
+    EXPECT_TRUE(next.create("data/a"));
+    EXPECT_TRUE(next.reserve(kReserve));
+    EXPECT_EQ(next.spare_files(), ReservedDisk::kSpareFiles - 2);
+    EXPECT_FALSE(next.reserve_files());
+    exhausted.free_inodes = 2;
+    EXPECT_TRUE(next.reserve_files());
+}
+
 TEST_F(ReservedDiskTest, OtherErrorsLeaveItAlone) {
     auto file = disk.create("data/a");
     ASSERT_TRUE(file);

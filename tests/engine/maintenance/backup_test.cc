@@ -7,6 +7,7 @@
 
 #include "engine/check/directory_check.h"
 #include "engine/check/directory_files.h"
+#include "tests/engine/linkless_disk.h"
 #include "tests/engine/mini_store.h"
 
 namespace torc {
@@ -19,7 +20,8 @@ constexpr const char* kTarget = "data/backups/20261122-120000";
 
 /// A store with values, some of them not even written yet.
 struct Scene {
-    explicit Scene(uint64_t seed = 1) : disk(seed), store(disk, clock) {
+    explicit Scene(uint64_t seed = 1, bool has_links = true) : disk(seed), store(linking, clock) {
+        linking.has_links = has_links;
         EXPECT_TRUE(store.open());
         for (int i = 0; i < 100; ++i) store.put("key" + std::to_string(i), "value" + std::string(60, '.'));
         EXPECT_TRUE(store.seal());
@@ -47,6 +49,7 @@ struct Scene {
     }
 
     SimDisk disk;
+    LinklessDisk linking{disk};
     SimClock clock;
     MiniStore store;
     MiniStore::Contents expected;
@@ -103,6 +106,37 @@ TEST(Backup, SurvivesAPowerLossFromTheMomentItIsReported) {
         ASSERT_TRUE(scene.backup());
         scene.disk.power_loss(seed);
         ASSERT_EQ(scene.restored(), scene.expected) << seed;
+    }
+}
+
+TEST(Backup, CopiesAreWholeAlthoughCompactionRemovesTheOriginals) {
+    Scene scene(1, false);
+    const auto job = BackupJob::begin(scene.store.set(), scene.store.log(), kTarget, {}).value();
+    ASSERT_FALSE(job->step().value());
+    scene.store.flush_db(0);
+    ASSERT_TRUE(scene.store.seal());
+    ASSERT_TRUE(scene.store.compact(kCompactAll));
+    ASSERT_GT(scene.store.compaction().stats().bytes_freed, 0u);
+    while (!job->step().value()) EXPECT_FALSE(scene.disk.exists(kTarget));
+    scene.disk.power_loss(1);
+    EXPECT_EQ(scene.restored(), scene.expected);
+}
+
+TEST(Backup, AnyFailureWhileCopyingLeavesAWholeBackupOrNothing) {
+    for (uint64_t n = 1;; ++n) {
+        Scene scene(n, false);
+        ASSERT_TRUE(scene.store.seal());
+        const uint64_t failing = scene.disk.operations() + n;
+        scene.disk.fail_at(failing, ErrorKind::io, false);
+        const auto report = scene.backup();
+        const bool struck = scene.disk.operations() >= failing;
+        scene.disk.clear_faults();
+        ASSERT_TRUE(struck || report);
+        ASSERT_FALSE(scene.disk.exists(std::string(kTarget) + ".tmp")) << n;
+        if (report || scene.disk.exists(kTarget)) {
+            ASSERT_EQ(scene.restored(), scene.expected) << n;
+        }
+        if (!struck) break;
     }
 }
 

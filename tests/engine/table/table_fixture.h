@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/hashing/hash.h"
+#include "base/io/file_cache.h"
 #include "engine/table/table_cursor.h"
 #include "engine/table/table_writer.h"
 #include "sim/sim_disk.h"
@@ -114,7 +115,8 @@ class TableFixture : public ::testing::Test {
 
     SimDisk disk_;
     int64_t counted_bytes_ = 0;
-    TableFiles files_{disk_,
+    FileCache cache_{disk_};
+    TableFiles files_{cache_,
                       {.directory = "data",
                        .directory_id = 42,
                        .hash_seed = OwnedTableEntry::kHashSeed,

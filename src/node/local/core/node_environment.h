@@ -21,8 +21,6 @@ struct NodeEnvironment {
     /// Ends the process as a crash would, when a script that has written blocks a shutdown. If this is null,
     /// the script goes on.
     std::function<void()> leave = nullptr;
-    /// Table files that may stay open between reads.
-    size_t max_open_tables = 1100;
     /// The simulator turns this off, so that no message depends on the speed of the real processor.
     bool traces_have_times = true;
 };

@@ -66,6 +66,7 @@ bool ArchiveKeeper::step(std::optional<Lsn> pinned_from, bool is_disk_short) {
     {
         const std::lock_guard guard(mutex_);
         parts_->archive.collect();
+        continue_copying();
         note_ring();
     }
     const int64_t now_ns = node_.environment.clock.monotonic_ns();
@@ -81,14 +82,31 @@ bool ArchiveKeeper::step(std::optional<Lsn> pinned_from, bool is_disk_short) {
     if (has_borrowed_log()) terms.window_ms = 0;
     terms.pinned_from = pinned_from;
     terms.may_begin = node_.store->log_enabled() && !is_disk_short;
-    const bool makes_room = is_disk_short && parts_->archive.own_bytes() != 0;
+    const bool makes_room = is_disk_short && !parts_->archive.history().chains.empty() &&
+                            (parts_->archive.has_copies() || parts_->archive.own_bytes() != 0);
     if (makes_room) {
         log_warning("The disk is nearly full: the retained log of {} MB is removed{}",
                     parts_->archive.own_bytes() >> 20, pinned_from ? ", and running backups fail" : "");
         parts_->archive.drop_all();
+        if (parts_->archive.has_copies()) parts_->retention.postpone_base();
     }
     publish(parts_->retention.step(log_clock_ms(node_), terms));
     return makes_room;
+}
+
+void ArchiveKeeper::continue_copying() {
+    if (const auto copied = parts_->archive.copy_step(); !copied) {
+        log_warning("The retained log can't take a base: {}", copied.error().message);
+        parts_->retention.postpone_base();
+    }
+    if (parts_->archive.is_copying() && node_.maintenance_wanted) node_.maintenance_wanted();
+}
+
+Result<std::shared_ptr<File>> ArchiveKeeper::open_file(const std::string& path) {
+    auto file = node_.environment.disk.open(path, false);
+    if (file || file.error().kind != ErrorKind::not_found) return file;
+    const std::lock_guard guard(mutex_);  // not earlier, since a seal holds it for long
+    return parts_->archive.open_file(path);
 }
 
 void ArchiveKeeper::publish(uint64_t own_bytes) {

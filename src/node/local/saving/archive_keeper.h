@@ -45,6 +45,8 @@ class ArchiveKeeper {
     std::string encoded_history();
     bool has_chains();
 
+    /// Opens a file in an archive_folder(). Any thread that may block.
+    Result<std::shared_ptr<File>> open_file(const std::string& path);
     /// Applies `appendonly` and `save`. Any thread that holds no shard lock.
     Result<void> switch_log(bool on);
     bool has_borrowed_log() const { return is_log_borrowed_.load(); }  // any thread, as the next two
@@ -61,6 +63,7 @@ class ArchiveKeeper {
     };
 
     RetentionTerms configured_terms() const;
+    void continue_copying();
     void note_ring();
     void note_misdated_times(const RingState* ring);
     void return_log(bool is_wanted);

@@ -72,15 +72,16 @@ Result<bool> BackupRunner::start_backup(bool schedule) {
 bool BackupRunner::run_if_wanted() {
     if (wanted_.exchange(false))
         begin_save(true);
-    else if (point_wanted_.exchange(false) && rdb_ == nullptr && !node_.importing.load() &&
-             node_.environment.clock.monotonic_ns() / 1'000'000 >= next_point_ms_)
+    else if (point_wanted_.exchange(false) && backup_ == nullptr && rdb_ == nullptr &&
+             !node_.importing.load() && node_.environment.clock.monotonic_ns() / 1'000'000 >= next_point_ms_)
         begin_save(false);
+    if (backup_ != nullptr) continue_backup();
     if (rdb_ != nullptr) {
         const auto is_done = rdb_->step();
         if (!is_done || *is_done) end_save(is_done ? Result<void>() : fail(is_done.error()));
     }
     if (stop_after_.load() && !running_.load()) end_process();
-    return rdb_ != nullptr;
+    return backup_ != nullptr || rdb_ != nullptr;
 }
 
 /// Everything is saved first. Without a log there's nothing to save, but for the backup that was asked for.
@@ -140,15 +141,18 @@ void BackupRunner::begin_save(bool is_backup) {
     lacks_keys_ = false;
     began_ms_ = node_.environment.clock.wall_ms();
     changes_at_begin_ = node_.total_changes();
-    if (is_backup)
-        if (const auto linked = link_backup(); !linked) return end_save(linked);
+    if (!is_backup) return begin_rdb();
+    if (const auto begun = begin_backup(); !begun) end_save(begun);
+}
+
+void BackupRunner::begin_rdb() {
     lsn_at_begin_ = last_lsn();
     Disk& disk = node_.environment.disk;
     if (!saves_write_rdb(disk, node_.config)) return end_save(retire_rdb(disk, node_.config));
     rdb_ = std::make_unique<RdbSave>(node_);
 }
 
-Result<void> BackupRunner::link_backup() {
+Result<void> BackupRunner::begin_backup() {
     Disk& disk = node_.environment.disk;
     if (auto stored = store_ring_numbering(node_); !stored) return stored;
     // Without a log there's nothing to link to: it's switched on for as long as the backup takes, which
@@ -157,27 +161,41 @@ Result<void> BackupRunner::link_backup() {
     Result<void> logged;
     if (only_for_this) logged = node_.store->set_log_enabled(true);
     const std::string_view others[] = {kFunctionFileName, kNumberingFileName};
-    const auto made = logged ? make_backup(node_.store->segments(), node_.store->log(),
-                                           backup_path(disk, node_.store->segments().directory(), began_ms_), others)
-                             : Result<BackupReport>(fail(logged.error()));
+    const std::string target = backup_path(disk, node_.store->segments().directory(), began_ms_);
+    auto job = logged ? BackupJob::begin(node_.store->segments(), node_.store->log(), target, others)
+                      : fail(logged.error());
     if (only_for_this) (void)node_.store->set_log_enabled(node_.wants_log());
-    if (!made) return fail(made.error());
-    log_notice("backup of {} bytes in {} segments written to {} in {} ms", made->bytes, made->segments, made->path,
-               node_.environment.clock.wall_ms() - began_ms_);
-    lacks_keys_ = !made->missing_files.empty();
-    for (const std::string& name : made->missing_files) {
-        log_warning("{} lacks the keys in {}, which is missing. Put the file back, or run `torc check --repair`",
-                    made->path, name);
+    if (!job) return fail(job.error());
+    backup_ = std::move(*job);
+    return {};
+}
+
+void BackupRunner::continue_backup() {
+    const auto is_done = backup_->step();
+    if (is_done && !*is_done) return;
+    const std::unique_ptr<BackupJob> ended = std::move(backup_);
+    if (!is_done) return end_save(fail(is_done.error()));
+    note_backup(ended->report());
+    begin_rdb();
+}
+
+void BackupRunner::note_backup(const BackupReport& made) {
+    log_notice("backup of {} bytes in {} segments written to {} in {} ms", made.bytes, made.segments,
+               made.path, node_.environment.clock.wall_ms() - began_ms_);
+    lacks_keys_ = !made.missing_files.empty();
+    for (const std::string& name : made.missing_files) {
+        log_warning(
+            "{} lacks the keys in {}, which is missing. Put the file back, or run `torc check --repair`",
+            made.path, name);
         rewrite_if_open(*node_.store, name);
     }
-    if (lacks_keys_) return {};  // an older backup may have the only copy of those files
+    if (lacks_keys_) return;  // an older backup may have the only copy of those files
     if (const size_t keep = std::stoull(node_.config.text("bgsave-keep")); keep != 0) {
-        const auto removed = remove_old_backups(disk, made->path, keep);
+        const auto removed = remove_old_backups(node_.environment.disk, made.path, keep);
         if (!removed) log_warning("bgsave-keep: {}", removed.error().message);
         for (const std::string& path : removed.value_or(std::vector<std::string>()))
             log_notice("bgsave-keep: {} is removed", path);
     }
-    return {};
 }
 
 void BackupRunner::end_save(const Result<void>& saved) {
@@ -203,7 +221,9 @@ void BackupRunner::end_save(const Result<void>& saved) {
 }
 
 void BackupRunner::save_rdb_at_exit() {
-    const bool is_current = is_backup_ && rdb_ == nullptr && last_ok_.load() && lsn_at_begin_ == last_lsn();
+    const bool is_current =
+        is_backup_ && backup_ == nullptr && rdb_ == nullptr && last_ok_.load() && lsn_at_begin_ == last_lsn();
+    if (const std::unique_ptr<BackupJob> unfinished = std::move(backup_)) unfinished->abandon();
     rdb_ = nullptr;
     const bool is_due = stops_with_backup_.load() ? !is_current : !node_.config.text("save").empty();
     if (!is_due || !saves_at_exit_.load() || node_.importing.load()) return;

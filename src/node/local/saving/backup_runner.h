@@ -18,7 +18,9 @@
 
 namespace torc {
 
+class BackupJob;
 class RdbSave;
+struct BackupReport;
 struct NodeCore;
 
 class BackupRunner final : public Persistence {
@@ -58,7 +60,10 @@ class BackupRunner final : public Persistence {
 
   private:
     void begin_save(bool is_backup);
-    Result<void> link_backup();
+    Result<void> begin_backup();
+    void continue_backup();
+    void note_backup(const BackupReport& made);
+    void begin_rdb();
     void end_save(const Result<void>& saved);
     void note_saved(uint64_t changes);
     void end_process();
@@ -78,6 +83,7 @@ class BackupRunner final : public Persistence {
     std::mutex retire_mutex_;
 
     // ---- the save that is under way, or was the last one; the maintenance thread's
+    std::unique_ptr<BackupJob> backup_;  // comes before rdb_
     std::unique_ptr<RdbSave> rdb_;
     bool is_backup_ = false, lacks_keys_ = false;
     int64_t began_ms_ = 0, next_point_ms_ = 0;

@@ -23,9 +23,9 @@ namespace {
 constexpr std::string_view kLastBackupFileName = "last-backup";
 constexpr int64_t kKeepEarlyBaseNs = 5'000'000'000;
 
-Result<std::string> read_archived_range(Disk& disk, const std::string& directory,
+Result<std::string> read_archived_range(ArchiveKeeper& keeper, const std::string& directory,
                                         const BackupAccess::RangeRequest& range) {
-    const auto file = disk.open(path_in(archive_folder(directory, range.chain), range.name), false);
+    const auto file = keeper.open_file(path_in(archive_folder(directory, range.chain), range.name));
     if (!file) return fail(file.error().kind, "ERR " + file.error().message);
     std::string bytes(range.bytes, '\0');
     const auto read = (*file)->read_at(range.offset, bytes);
@@ -199,7 +199,7 @@ Result<void> BackupService::begin_read(ClientState& client, int64_t lease, Range
     if (!segment_id_of(request.name) && !table_id_of(request.name))
         return fail(ErrorKind::invalid, "ERR that is not the name of a segment or table");
     return answer_from_disk_pool(client, lease, [this, request = std::move(request)] {
-        return read_archived_range(node_.environment.disk, node_.store->segments().directory(), request);
+        return read_archived_range(keeper_, node_.store->segments().directory(), request);
     });
 }
 
