@@ -43,6 +43,7 @@ Result<void> CopyQueue::step() {
 }
 
 Result<void> CopyQueue::copy_part() {
+    constexpr uint64_t kBytesPerStep = 1 << 20;
     if (target_.empty()) {
         target_ = sources_.begin()->first;
         copied_bytes_ = 0;

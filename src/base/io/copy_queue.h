@@ -17,13 +17,11 @@ namespace torc {
 
 class CopyQueue {
   public:
-    static constexpr uint64_t kBytesPerStep = 4 << 20;
-
     /// `disk` must outlive this.
     explicit CopyQueue(Disk& disk) : disk_(disk) {}
 
-    /// Makes a hard link, or queues a copy. That copy is made even if `from` is removed meanwhile. The errors
-    /// are those of Disk::hard_link(); `exists` also if `to` is queued already.
+    /// Makes a hard link, or after ErrorKind::refused queues a copy. That copy is made even if `from` is
+    /// removed meanwhile. The errors are those of Disk::hard_link(); `exists` also if `to` is queued already.
     Result<void> link_or_queue(const std::string& from, const std::string& to);
     /// Fails with no_space if the queued copies would nearly fill the file system of `directory`.
     Result<void> check_room(const std::string& directory) const;
@@ -31,7 +29,7 @@ class CopyQueue {
     /// Opens a file, or its original while its copy is queued.
     Result<std::shared_ptr<File>> open(const std::string& path) const;
 
-    /// Copies a part of one file. An error clears the queue.
+    /// Copies up to 1 MB of one file. An error clears the queue.
     Result<void> step();
     /// Copies all that is left.
     Result<void> finish();

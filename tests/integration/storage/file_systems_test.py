@@ -78,17 +78,19 @@ class WithoutLinks(FileSystemCase):
         self.assertRegex(self.node.log_text(), r"copies need \d+ MB, but \d+ MB are free")
         self.assertEqual(len(os.listdir(f"{self.data}/backups")), 1)
 
-    def test_writes_and_compaction_go_on_during_a_slow_copy(self):
-        client = self.fill(self.serve(), 100)
+    def test_writes_and_sealing_go_on_during_a_slow_copy(self):
+        client = self.fill(self.serve(), 200)
         self.faults.set("/backups/", link_errno=errno.EPERM, write_delay_ms=150)
         client("BGSAVE")
         wait_for("the first copy", lambda: glob.glob(f"{self.data}/backups/*/*.seg"), pause=0.01)
         client("FLUSHALL")
-        self.fill(client, 5)
+        hints = len(glob.glob(f"{self.data}/*.hint"))
+        self.fill(client, 15)
+        wait_for("a seal", lambda: len(glob.glob(f"{self.data}/*.hint")) != hints, pause=0.01)
         self.assertEqual(self.node.field("rdb_bgsave_in_progress"), "1")
         self.faults.heal()
         wait_for("the backup", lambda: self.node.field("rdb_bgsave_in_progress") == "0")
-        self.expect_backup(100)
+        self.expect_backup(200)
 
     def test_backup_and_restore(self):
         self.faults.set(link_errno=errno.EPERM)
