@@ -23,7 +23,7 @@
 namespace torc {
 namespace {
 
-/// Descriptors that aren't clients: listening sockets, loops, the log's segments and their readers.
+/// Descriptors that aren't clients: listening sockets, loops, links to peers and some data files.
 constexpr int64_t kOwnFiles = 1024;
 /// With a small limit, at most a quarter of it is kept for ourselves.
 constexpr int64_t kLeastOwnFiles = 64;

@@ -31,7 +31,7 @@ class PidFile {
 };
 
 struct FileRoom {
-    int64_t clients = 0;  // at most as many as were asked for
+    int64_t clients = 0;    // at most as many as were asked for
     size_t data_files = 0;  // segments, hint files and tables that may stay open
 };
 /// From now on, a failure to get memory or a thread that nobody handles ends the process with a message and exit

@@ -22,7 +22,7 @@ class ReservedDisk::ReservedFile final : public ForwardingFile {
 
 ReservedDisk::ReservedDisk(Disk& disk, const std::string& directory)
     : ForwardingDisk(disk), directory_(directory), path_(directory + "/" + std::string(kReserveName)) {
-    while (spare_files_ < kSpareFiles && disk_.exists(spare_path(spare_files_))) ++spare_files_;
+    while (spare_inodes_ < kSpareInodes && disk_.exists(spare_path(spare_inodes_))) ++spare_inodes_;
     if (!disk_.exists(path_)) return;
     if (const auto file = disk_.open(path_, false)) reserved_bytes_ = (*file)->size().value_or(0);
 }
@@ -59,10 +59,10 @@ std::string ReservedDisk::spare_path(unsigned number) const {
     return path_ + "-" + std::to_string(number);
 }
 
-Result<void> ReservedDisk::reserve_files() {
+Result<void> ReservedDisk::reserve_inodes() {
     const std::lock_guard guard(mutex_);
-    for (; spare_files_ < kSpareFiles; ++spare_files_) {
-        const auto created = disk_.create(spare_path(spare_files_));
+    for (; spare_inodes_ < kSpareInodes; ++spare_inodes_) {
+        const auto created = disk_.create(spare_path(spare_inodes_));
         if (!created && created.error().kind != ErrorKind::exists) return fail(created.error());
     }
     return {};
@@ -70,8 +70,8 @@ Result<void> ReservedDisk::reserve_files() {
 
 Result<std::unique_ptr<File>> ReservedDisk::create_with_spare(const std::string& path) {
     auto created = disk_.create(path);
-    if (created || created.error().kind != ErrorKind::no_space || spare_files_ == 0) return created;
-    if (disk_.remove(spare_path(--spare_files_))) releases_.fetch_add(1, std::memory_order_release);
+    if (created || created.error().kind != ErrorKind::no_space || spare_inodes_ == 0) return created;
+    if (disk_.remove(spare_path(--spare_inodes_))) releases_.fetch_add(1, std::memory_order_release);
     return disk_.create(path);
 }
 

@@ -24,7 +24,7 @@ inline constexpr std::string_view kReserveName = "RESERVE";
 
 class ReservedDisk final : public ForwardingDisk {
   public:
-    static constexpr unsigned kSpareFiles = 16;
+    static constexpr unsigned kSpareInodes = 16;
 
     /// `disk` must outlive this. A reserve that an earlier run left is taken over.
     ReservedDisk(Disk& disk, const std::string& directory);
@@ -35,10 +35,10 @@ class ReservedDisk final : public ForwardingDisk {
     /// False when there was nothing to give back. A small rest is released whole.
     bool release(Part part = Part::all);
     uint64_t reserved_bytes() const { return reserved_bytes_.load(std::memory_order_relaxed); }
-    /// Creates the missing spare files, or as many as possible.
-    Result<void> reserve_files();
-    unsigned spare_files() const { return spare_files_.load(std::memory_order_relaxed); }
-    /// Changes each time that space or a spare file is released.
+    /// Creates the missing empty files, or as many as possible.
+    Result<void> reserve_inodes();
+    unsigned spare_inodes() const { return spare_inodes_.load(std::memory_order_relaxed); }
+    /// Changes each time that space or an inode is released.
     uint64_t releases() const { return releases_.load(std::memory_order_acquire); }
 
     Result<std::unique_ptr<File>> create(const std::string& path) override;
@@ -63,14 +63,14 @@ class ReservedDisk final : public ForwardingDisk {
     }
 
     std::string spare_path(unsigned number) const;
-    /// Removes a spare file if that is needed. Needs mutex_.
+    /// Removes an empty file if that is needed. Needs mutex_.
     Result<std::unique_ptr<File>> create_with_spare(const std::string& path);
 
     const std::string directory_;
     const std::string path_;
     std::mutex mutex_;  // around making and removing the reserve
     std::atomic<uint64_t> reserved_bytes_{0};
-    std::atomic<unsigned> spare_files_{0};  // those with lower numbers exist
+    std::atomic<unsigned> spare_inodes_{0};  // those with lower numbers exist
     std::atomic<uint64_t> releases_{0};
 };
 

@@ -169,7 +169,8 @@ void SpaceGuard::keep_reserve(const CompactionLimits& configured) {
         return !done && done.error().kind == ErrorKind::no_space;
     };
     ReservedDisk& disk = segments_.disk();
-    lacks_inodes_ = lacks_space(disk.reserve_files()) && disk.spare_files() < ReservedDisk::kSpareFiles / 2;
+    lacks_inodes_ =
+        lacks_space(disk.reserve_inodes()) && disk.spare_inodes() < ReservedDisk::kSpareInodes / 2;
     bool is_limited = lacks_inodes_;
     const uint64_t wanted = std::clamp(configured.segment_bytes / 4, kMinReserve, kMaxReserve);
     if (const uint64_t have = disk.reserved_bytes(); have < wanted) {

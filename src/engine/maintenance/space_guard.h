@@ -9,7 +9,7 @@
 //            compaction can make room, and are refused when it can't. The reserve (reserved_disk.h)
 //            helps if another process has filled the disk.
 //   hidden   A quota or a lack of inodes doesn't show in the free space. The disk counts as full while the
-//            reserve can't be refilled, or half of its spare files are gone.
+//            reserve can't be refilled, or half of its inodes are gone.
 //
 // All leave room for the next checkpoint, which doesn't wait at them: until it is complete, compaction can't
 // take the segments with page deltas. It waits only if somebody else has taken that room.

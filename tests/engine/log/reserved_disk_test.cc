@@ -64,8 +64,8 @@ struct DiskWithoutInodes final : ForwardingDisk {
     unsigned free_inodes = 0;
 };
 
-TEST_F(ReservedDiskTest, SpareFilesGoToTheDirectoryItselfAndNotToBackups) {
-    ASSERT_TRUE(disk.reserve_files());
+TEST_F(ReservedDiskTest, SpareInodesGoToTheDirectoryItselfAndNotToBackups) {
+    ASSERT_TRUE(disk.reserve_inodes());
     ASSERT_TRUE(disk.release());
     ASSERT_TRUE(disk.make_directory("data/backups"));
     DiskWithoutInodes exhausted(real);
@@ -73,10 +73,10 @@ TEST_F(ReservedDiskTest, SpareFilesGoToTheDirectoryItselfAndNotToBackups) {
     EXPECT_FALSE(next.create("data/backups/a"));
     EXPECT_TRUE(next.create("data/a"));
     EXPECT_TRUE(next.reserve(kReserve));
-    EXPECT_EQ(next.spare_files(), ReservedDisk::kSpareFiles - 2);
-    EXPECT_FALSE(next.reserve_files());
+    EXPECT_EQ(next.spare_inodes(), ReservedDisk::kSpareInodes - 2);
+    EXPECT_FALSE(next.reserve_inodes());
     exhausted.free_inodes = 2;
-    EXPECT_TRUE(next.reserve_files());
+    EXPECT_TRUE(next.reserve_inodes());
 }
 
 TEST_F(ReservedDiskTest, OtherErrorsLeaveItAlone) {
