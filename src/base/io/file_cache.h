@@ -4,9 +4,8 @@
 //
 // - A file with unsynced writes is closed last, and synced first, because the kernel may forget a write error
 //   of a file that nobody has open. The file's next sync() reports such an error.
-// - A file that is removed or renamed through this disk stays readable, and keeps its descriptor from then
-// on.
-//   Once such files fill the limit, reads of further ones fail with ErrorKind::refused.
+// - A file that is removed or renamed through this disk stays readable, and keeps its descriptor. Once such
+//   files fill the limit, reads of further ones fail with ErrorKind::refused.
 // - If another program removes a closed file, reads of it fail with ErrorKind::not_found.
 // - The files of create_private() are never closed, since their owner may change their permissions.
 //
