@@ -5,6 +5,7 @@
 #include <system_error>
 #include <vector>
 
+#include "base/io/file_cache.h"
 #include "base/io/file_owner.h"
 #include "base/version.h"
 #include "tools/command.h"
@@ -83,6 +84,7 @@ int main(int argc, char** argv) try {
         fmt::print("{}", kHelp);
         return 0;
     }
+    torc::posix_file_cache().set_limit(torc::raise_open_file_limit() / 2);  // the rest is for connections
     torc::give_new_files_to_folder_owners(
         [](const std::string& warning) { fmt::print(stderr, "torc: {}\n", warning); });
     if (command == "autoscale") return torc::run_autoscale(arguments);
