@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -80,7 +81,7 @@ struct PersistenceFacts {
     bool log_enabled = false;
     bool last_write_ok = true;
     uint64_t log_bytes = 0, log_live_bytes = 0, log_buffered_bytes = 0, log_segments = 0;
-    uint64_t disk_free_bytes = 0;  // of the data directory's file system
+    std::optional<uint64_t> disk_free_bytes;  // of the data directory's file system, if that tells
     uint64_t log_bytes_written = 0, compactions = 0, compaction_bytes = 0;
     uint64_t dirty_pages = 0, dirty_page_bytes = 0, checkpoints = 0, checkpoint_bytes = 0;
     uint64_t cold_keys = 0;  // live keys whose value is on disk only

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <span>
 
 #include "base/config/config.h"
@@ -97,7 +98,10 @@ constexpr MetricRow<MetricSource> kNodeRows[] = {
      [](const MetricSource& from) { return as_double(from.facts.persistence.cold_reads); }},
     // ---- disk
     {"torc_disk_free_bytes", Kind::gauge, "Free bytes on the data directory's file system.",
-     [](const MetricSource& from) { return as_double(from.facts.persistence.disk_free_bytes); }},
+     [](const MetricSource& from) {
+         const auto bytes = from.facts.persistence.disk_free_bytes;
+         return bytes ? as_double(*bytes) : std::numeric_limits<double>::quiet_NaN();
+     }},
     {"torc_log_ok", Kind::gauge, "0 while the log can't be written.",
      [](const MetricSource& from) { return as_double(from.facts.persistence.last_write_ok); }},
     {"torc_log_size_bytes", Kind::gauge, "Size of the log's segments on disk.",

@@ -52,7 +52,9 @@ constexpr int64_t kLeisureMs = 3000;
 constexpr int64_t kMaxSnapshotAgeMs = 2500;
 
 void sample_free_space(NodeCore& node) {
-    node.disk_free_bytes = node.environment.disk.free_bytes(node.config.text("dir")).value_or(0);
+    const auto free_bytes = node.environment.disk.free_bytes(node.config.text("dir"));
+    node.disk_free_bytes = free_bytes.value_or(0);
+    node.disk_reports_size = free_bytes.has_value();
 }
 
 Result<void> prepare_cluster_directory(Disk& disk, const Config& config) {
@@ -394,7 +396,7 @@ Result<void> Node::open_store() {
     auto store = Store::open(*core_->store_disk, core_->environment.clock, options);
     if (!store) return fail(store.error());
     core_->store = std::move(*store);
-    core_->disk_free_bytes = disk.free_bytes(options.directory).value_or(0);
+    sample_free_space(*core_);
     core_->snapshots = std::make_unique<Snapshots>(*core_->store, core_->config, core_->environment.clock,
                                                    parts_->faces.functions(), core_->news_wishes);
     core_->followers.attach(*core_->store,

@@ -194,7 +194,7 @@ PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& bac
     facts.cold_reads = store.cold_reads;
     facts.damaged_reads = store.damaged_reads;
     facts.log_bytes = node.store->segments().total_bytes();
-    facts.disk_free_bytes = node.disk_free_bytes.load();
+    if (node.disk_reports_size.load()) facts.disk_free_bytes = node.disk_free_bytes.load();
     facts.loading_total_bytes = facts.log_bytes;
     facts.loading_loaded_bytes =
         static_cast<uint64_t>(static_cast<double>(facts.log_bytes) * node.store->load_progress());

@@ -99,7 +99,7 @@ Result<void> ScaledCluster::ask_node(ScalingNode& node, ScalingStatus& status) {
     const double limit = field("maxmemory");
     const double memory = limit != 0 ? limit : field("total_system_memory");
     const double stored = field("log_bytes") + field("table_bytes");
-    const double disk = stored + field("disk_free_bytes");
+    const double disk = reply->text.contains("\ndisk_free_bytes:") ? stored + field("disk_free_bytes") : 0;
     node.load = field("instantaneous_ops_per_sec") + forwarded_rate(node.id, field("forwards_received"));
     node.memory = memory == 0 ? 0 : field("used_memory") / memory;
     node.disk = disk == 0 ? 0 : stored / disk;

@@ -370,7 +370,7 @@ void torc_section(const InfoSource& from, InfoText& out) {
     out.field("log_bytes", facts.log_bytes);
     out.field("log_live_bytes", facts.log_live_bytes);
     out.field("log_segments", facts.log_segments);
-    out.field("disk_free_bytes", facts.disk_free_bytes);
+    if (facts.disk_free_bytes) out.field("disk_free_bytes", *facts.disk_free_bytes);
     out.field("log_buffered_bytes", facts.log_buffered_bytes);
     out.field("log_bytes_written", facts.log_bytes_written);
     out.field("compactions", facts.compactions);

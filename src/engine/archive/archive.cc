@@ -353,7 +353,7 @@ void Archive::remove_unnamed() {
         const bool is_named = chain != history_.chains.end();
         const std::vector<ChainFile> named = is_named ? chain->files() : std::vector<ChainFile>();
         for (const std::string& file : *files)
-            if (is_log_or_table_file(file) && !std::ranges::binary_search(named, file, {}, &ChainFile::name))
+            if (is_own_file(file) && !std::ranges::binary_search(named, file, {}, &ChainFile::name))
                 (void)disk_.remove(path_in(folder, file));
         if (!is_named) (void)disk_.remove(folder);
     }

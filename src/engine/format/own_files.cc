@@ -27,8 +27,7 @@ bool has_id_between(std::string_view name, std::string_view prefix, std::string_
 }
 
 bool is_drafted_file(std::string_view name) {
-    return std::ranges::find(kDraftedNames, name) != std::end(kDraftedNames) ||
-           has_id_between(name, "", ".seg");
+    return std::ranges::find(kDraftedNames, name) != std::end(kDraftedNames) || is_log_or_table_file(name);
 }
 
 }  // namespace

@@ -51,12 +51,14 @@ function figures(info, history) {
   const stored = Number(info.log_bytes) + tableBytesOf(info);
   const disk = stored + Number(info.disk_free_bytes);
   const rows = [
-    ["Commands", `${count(info.instantaneous_ops_per_sec)} per second`],
-    ["Clients", count(info.connected_clients)],
-    ["Keys", count(keysOf(info))],
-    ["Hit rate", hitRate([info])],
-    ["Memory", `${bytes(info.used_memory)} of ${bytes(limit)}`, gauge(Number(info.used_memory), limit)],
-    ["Disk", `${bytes(stored)}, ${bytes(info.disk_free_bytes)} free`, gauge(stored, disk)]];
+      ['Commands', `${count(info.instantaneous_ops_per_sec)} per second`],
+      ['Clients', count(info.connected_clients)], ['Keys', count(keysOf(info))],
+      ['Hit rate', hitRate([info])],
+      ['Memory', `${bytes(info.used_memory)} of ${bytes(limit)}`, gauge(Number(info.used_memory), limit)],
+      Number.isNaN(disk) ?
+          ['Disk', bytes(stored)] :
+          ['Disk', `${bytes(stored)}, ${bytes(info.disk_free_bytes)} free`, gauge(stored, disk)]
+  ];
   if (tableBytesOf(info) > 0) rows.push(["Tables", `${count(info.table_keys)} keys in ${bytes(info.table_bytes)}`]);
   const series = (name) => (history ?? []).map((sample) => [sample.time, sample[name]]);
   return [

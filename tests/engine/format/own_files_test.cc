@@ -14,8 +14,9 @@ TEST(OwnFiles, AreKnownByTheirWholeNames) {
         EXPECT_TRUE(is_log_or_table_file(name) && !is_own_draft(name)) << name;
     for (const char* name : {"cluster-redo-7", "cluster-redo-1024.part", "cluster-redo-0.tail"})
         EXPECT_TRUE(is_redo_file(name)) << name;
-    for (const char* name : {"MANIFEST.tmp", "00000000000000ab.seg.tmp", "save.rdb.tmp", "source.rdb.tmp",
-                             "cluster-users.tmp", "export-0123456789abcdef.tmp"})
+    for (const char* name :
+         {"MANIFEST.tmp", "00000000000000ab.seg.tmp", "save.rdb.tmp", "source.rdb.tmp",
+          "00000000000000ab.table.tmp", "cluster-users.tmp", "export-0123456789abcdef.tmp"})
         EXPECT_TRUE(is_own_draft(name)) << name;
     for (const char* name : {"", ".tmp", "upload.tmp", "export-2026.tmp", "cluster-notes.tmp", "dump.rdb.tmp",
                              "video.seg", "users.table", "00000000000000AB.seg", "cluster-redo-7.bak"})

@@ -180,6 +180,7 @@ class MissingFeatures(FileSystemCase):
         config.write_text("maxmemory 16mb\n")
         client = self.fill(self.serve(config=config), 200)
         self.assertEqual(client("CONFIG", "REWRITE"), "+OK")
+        self.assertIsNone(self.node.field("disk_free_bytes"))
         self.assertEqual(client("SAVE"), "+OK")
         self.expect_backup(200)
         self.node.kill()

@@ -106,6 +106,7 @@ struct NodeCore {
     std::atomic<uint64_t> expired_cold{0};
     std::atomic<int64_t> started_ms{0};
     std::atomic<uint64_t> disk_free_bytes{0};  // as of the last second
+    std::atomic<bool> disk_reports_size{false};
 
     /// Workers live as long as the maker's threads; registered at their construction.
     mutable std::mutex workers_mutex;
