@@ -13,7 +13,7 @@ class Persistence {
   public:
     virtual ~Persistence() = default;
 
-    /// Begins a backup (a consistent directory of hard links) in the background. False when one runs
+    /// Begins a backup (a consistent directory of links or copies) in the background. False when one runs
     /// already; with `schedule` another one then follows it. The error is a whole error reply.
     virtual Result<bool> start_backup(bool schedule) = 0;
     virtual bool backup_running() const = 0;

@@ -61,7 +61,7 @@ Result<DataDirectory> DataDirectory::prepare(const Config& config) {
                 path, why, ::geteuid(),
                 may_do_without ? ". To run without persistence, set appendonly no and save \"\"" : ""));
     directory.overlay_ = std::make_unique<MemoryOverlay>(posix_disk(), state_files_in(path));
-    directory.warning_ = fmt::format("`dir` is {}: {}. SAVE, BGSAVE and REPLICAOF will fail", path, why);
+    directory.warning_ = fmt::format("`dir` is {}: {}. Until a restart, the server saves nothing", path, why);
     return directory;
 }
 

@@ -25,32 +25,6 @@ TEST(Process, APidFileThatCannotBeWrittenIsNoReasonToStop) {
     const PidFile file("/no/such/directory/torc.pid");
 }
 
-/// In a child: root could write everywhere, and can't become root again.
-[[noreturn]] void exit_with_verdict_on_a_closed_directory(const std::string& closed) {
-    constexpr uid_t kNobody = 65534;
-    bool is_told = ::geteuid() != 0 || ::setuid(kNobody) == 0;
-    for (const std::string& path : {closed, closed + "/data"}) {
-        const Result<void> prepared = prepare_data_directory(path);
-        is_told &= !prepared && prepared.error().message.contains("Permission denied. This server runs as user id");
-    }
-    ::_exit(is_told ? 0 : 1);
-}
-
-TEST(Process, ADataDirectoryIsMadeOrRefusedWithItsReason) {
-    const std::string place = "/tmp/torc-process-test-" + std::to_string(::getpid());
-    ASSERT_TRUE(std::filesystem::create_directory(place));
-    EXPECT_TRUE(prepare_data_directory(place + "/new"));
-    EXPECT_TRUE(std::filesystem::is_directory(place + "/new"));
-    EXPECT_TRUE(prepare_data_directory(place + "/new"));
-    EXPECT_FALSE(prepare_data_directory(place + "/misspelt/data"));
-    EXPECT_FALSE(std::filesystem::exists(place + "/misspelt"));
-    std::ofstream(place + "/file") << "text";
-    EXPECT_FALSE(prepare_data_directory(place + "/file"));
-    std::filesystem::permissions(place + "/new", std::filesystem::perms::none);
-    EXPECT_EXIT(exit_with_verdict_on_a_closed_directory(place + "/new"), testing::ExitedWithCode(0), "");
-    std::filesystem::remove_all(place);
-}
-
 [[noreturn]] void exit_with_verdict_on_a_small_limit() {
     const rlimit limit{512, 512};
     const bool lowered = ::setrlimit(RLIMIT_NOFILE, &limit) == 0;

@@ -4,6 +4,15 @@
 #include <utility>
 
 namespace torc {
+namespace {
+
+std::unexpected<Error> refuse_change(const std::string& path) {
+    return fail(ErrorKind::refused,
+                "cannot change " + path +
+                    ": the directory was read-only at the start. Make it writable, and restart");
+}
+
+}  // namespace
 
 class MemoryOverlay::MemoryFile final : public File {
   public:
@@ -53,7 +62,7 @@ MemoryOverlay::MemoryOverlay(Disk& disk, const std::set<std::string>& paths) : F
 
 Result<std::unique_ptr<File>> MemoryOverlay::create(const std::string& path) {
     const auto found = files_.find(path);
-    if (found == files_.end()) return disk_.create(path);
+    if (found == files_.end()) return refuse_change(path);
     const std::lock_guard lock(mutex_);
     if (found->second) return fail(ErrorKind::exists, path + " exists");
     found->second = std::make_shared<Contents>();
@@ -62,7 +71,7 @@ Result<std::unique_ptr<File>> MemoryOverlay::create(const std::string& path) {
 
 Result<std::unique_ptr<File>> MemoryOverlay::open(const std::string& path, bool writable) {
     const auto found = files_.find(path);
-    if (found == files_.end()) return disk_.open(path, writable);
+    if (found == files_.end()) return writable ? refuse_change(path) : disk_.open(path, false);
     const std::lock_guard lock(mutex_);
     if (!found->second) return fail(ErrorKind::not_found, path + " doesn't exist");
     return std::make_unique<MemoryFile>(found->second);
@@ -70,7 +79,8 @@ Result<std::unique_ptr<File>> MemoryOverlay::open(const std::string& path, bool 
 
 Result<void> MemoryOverlay::remove(const std::string& path) {
     const auto found = files_.find(path);
-    if (found == files_.end()) return disk_.remove(path);
+    if (found == files_.end())
+        return disk_.exists(path) ? refuse_change(path) : fail(ErrorKind::not_found, path + " doesn't exist");
     const std::lock_guard lock(mutex_);
     if (!std::exchange(found->second, nullptr)) return fail(ErrorKind::not_found, path + " doesn't exist");
     return {};
@@ -78,11 +88,19 @@ Result<void> MemoryOverlay::remove(const std::string& path) {
 
 Result<void> MemoryOverlay::rename(const std::string& from, const std::string& to) {
     const auto source = files_.find(from), target = files_.find(to);
-    if (source == files_.end() || target == files_.end()) return disk_.rename(from, to);
+    if (source == files_.end() || target == files_.end()) return refuse_change(to);
     const std::lock_guard lock(mutex_);
     if (!source->second) return fail(ErrorKind::not_found, from + " doesn't exist");
     target->second = std::exchange(source->second, nullptr);
     return {};
+}
+
+Result<void> MemoryOverlay::hard_link(const std::string& /*existing*/, const std::string& link) {
+    return refuse_change(link);
+}
+
+Result<void> MemoryOverlay::make_directory(const std::string& path) {
+    return disk_.exists(path) ? Result<void>() : refuse_change(path);
 }
 
 bool MemoryOverlay::exists(const std::string& path) {

@@ -1,8 +1,8 @@
 // A disk that keeps a few small files in memory, so that a server without persistence runs in a directory
-// that it can't write. All other files go to the disk below, whose errors stay visible: nothing that a client
-// takes for saved ends up in memory.
+// that it can't write. All other files can only be read, even if the directory becomes writable: data
+// files would be of no use without the manifest, which is in memory.
 //
-// Thread rule: that of Disk. Limits: a file in memory is not listed, and hard links to it fail.
+// Thread rule: that of Disk. Limits: a file in memory is not listed. Refused changes are ErrorKind::refused.
 #pragma once
 
 #include <map>
@@ -22,9 +22,12 @@ class MemoryOverlay final : public ForwardingDisk {
     MemoryOverlay(Disk& disk, const std::set<std::string>& paths);
 
     Result<std::unique_ptr<File>> create(const std::string& path) override;
+    Result<std::unique_ptr<File>> create_private(const std::string& path) override { return create(path); }
     Result<std::unique_ptr<File>> open(const std::string& path, bool writable) override;
     Result<void> remove(const std::string& path) override;
     Result<void> rename(const std::string& from, const std::string& to) override;
+    Result<void> hard_link(const std::string& existing, const std::string& link) override;
+    Result<void> make_directory(const std::string& path) override;
     bool exists(const std::string& path) override;
     /// Does nothing.
     Result<void> sync_directory(const std::string& path) override;

@@ -121,7 +121,7 @@ void load(Call& call) {
     for (const auto& [name, rules] : before)
         if (call.node.users().find(name) == nullptr) remove_connections(call, name);
     if (!loaded) return call.reply.error(fmt::format("ERR {}", loaded.error().message));
-    call.node.users().mark_as_configured();
+    call.node.users().mark_as_read();
     if (commit_users(call)) call.reply.ok();
 }
 
@@ -130,7 +130,7 @@ void save(Call& call) {
     if (path.empty()) return call.reply.error(kNoFile);
     const auto saved = call.node.users().save(path);
     if (!saved) return call.reply.error(fmt::format("ERR {}", saved.error().message));
-    call.node.users().mark_as_configured();
+    call.node.users().mark_as_written();
     if (commit_users(call)) call.reply.ok();
 }
 

@@ -113,13 +113,13 @@ void UserTable::set_default_password(std::string_view password) {
     put(kDefaultUser, std::move(rules));
 }
 
-void UserTable::mark_as_configured() {
+void UserTable::mark_as_configured(bool was_written) {
     const std::lock_guard guard(mutex_);
-    configured_.clear();
-    for (const auto& [name, rules] : users_) configured_.emplace(name, rules->describe());
+    configured_ = {{}, was_written};
+    for (const auto& [name, rules] : users_) configured_.rules.emplace(name, rules->describe());
 }
 
-std::map<std::string, std::string> UserTable::configured() const {
+UserTable::Configured UserTable::configured() const {
     const std::lock_guard guard(mutex_);
     return configured_;
 }

@@ -54,10 +54,15 @@ class UserTable {
     /// Sets `requirepass`, the only password of `default`. If it is empty, none is needed.
     void set_default_password(std::string_view password);
 
-    /// Notes that the configuration describes the users as they are now, because it was just read or written.
-    void mark_as_configured();
-    /// Returns the rules of each user at the last such call.
-    std::map<std::string, std::string> configured() const;
+    struct Configured {
+        std::map<std::string, std::string> rules;  // of each user
+        bool was_written = false;                  // by CONFIG REWRITE or ACL SAVE
+    };
+    /// These note that the configuration describes the users as they are now.
+    void mark_as_read() { mark_as_configured(false); }
+    void mark_as_written() { mark_as_configured(true); }
+    /// Returns the users at the last such call.
+    Configured configured() const;
 
     /// Logs a new connection in as `default` if that user needs no password.
     void greet(ClientState& client) const;
@@ -89,6 +94,7 @@ class UserTable {
     void reset_refusal_counts();
 
   private:
+    void mark_as_configured(bool was_written);
     AccessRules new_user() const;
     std::optional<std::string> change(AccessRules& rules, const std::vector<std::string>& words) const;
     Rules refresh(ClientState& client) const;
@@ -97,7 +103,7 @@ class UserTable {
     mutable std::mutex mutex_;
     std::map<std::string, Rules, std::less<>> users_;
     std::set<std::string> changed_;
-    std::map<std::string, std::string> configured_;
+    Configured configured_;
     const Rules everything_ = std::make_shared<const AccessRules>(AccessRules::unrestricted());
     std::atomic<uint64_t> generation_{1};
     std::atomic<bool> allows_all_channels_{false};

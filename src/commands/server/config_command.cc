@@ -130,7 +130,7 @@ void rewrite(Call& call) {
     }
     log_notice("CONFIG REWRITE executed with success.");
     if (!users_have_a_file && call.node.cluster() != nullptr) {
-        call.node.users().mark_as_configured();
+        call.node.users().mark_as_written();
         if (const auto committed = call.node.persistence().commit_users(); !committed)
             return call.reply.error(committed.error().message);
     }

@@ -1,5 +1,6 @@
-// Backups and the end of the process. Where there's a log it is the data, so none of this is needed for safety:
-// a backup is a directory of hard links and possibly an RDB file, made in the background; SAVE only waits for it.
+// Backups and the end of the process. Where there's a log it is the data, so none of this is needed for
+// safety: a backup is a directory of links or copies and possibly an RDB file, made in the background; SAVE
+// only waits for it.
 #include "commands/call.h"
 #include "commands/errors.h"
 #include "commands/families.h"

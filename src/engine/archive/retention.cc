@@ -47,7 +47,7 @@ bool Retention::is_base_due(int64_t now_ms, const RetentionTerms& terms) const {
 }
 
 void Retention::take_base(int64_t now_ms, const RetentionTerms& terms) {
-    if (clock_.monotonic_ns() < next_base_ns_) return;
+    if (clock_.monotonic_ns() < next_base_ns_ || archive_.is_copying()) return;
     base_tried_ms_ = now_ms;
     const auto sealed = archive_.seal(now_ms, true, !terms.pinned_from);
     next_base_ns_ = clock_.monotonic_ns() + (sealed ? kBetweenBasesNs : kAfterFailedBaseNs);

@@ -1,4 +1,4 @@
-// Backups without a fork and without a copy: a directory of hard links to sealed segments, their hint files
+// Backups without a fork: a directory of hard links to sealed segments, their hint files
 // and tables, with a manifest of its own. These files never change, so the links cost no space until
 // compaction or a merge drops the originals. The result is a data directory as any other: `torc-server --dir
 // <backup>` serves it, `torc check` verifies it, and copied to another machine it's whole. Files that can't

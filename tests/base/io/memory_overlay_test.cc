@@ -37,11 +37,18 @@ TEST_F(MemoryOverlayTest, ChangesOfItsFilesNeverReachTheDisk) {
     EXPECT_THAT(posix_disk().list(directory_).value(), testing::ElementsAre("old"));
 }
 
-TEST_F(MemoryOverlayTest, OtherFilesAreThoseOfTheDisk) {
+TEST_F(MemoryOverlayTest, OtherFilesCanOnlyBeRead) {
+    ASSERT_TRUE(replace_file(posix_disk(), path("other"), "bytes"));
     MemoryOverlay overlay(posix_disk(), {path("kept")});
-    ASSERT_TRUE(replace_file(overlay, path("other"), "bytes"));
-    EXPECT_EQ(read_file(posix_disk(), path("other")).value(), "bytes");
-    EXPECT_FALSE(overlay.create(path("missing/file")));
+    EXPECT_EQ(read_file(overlay, path("other")).value(), "bytes");
+    EXPECT_FALSE(overlay.create(path("new")));
+    EXPECT_FALSE(overlay.create_private(path("new")));
+    EXPECT_FALSE(overlay.open(path("other"), true));
+    EXPECT_FALSE(overlay.rename(path("other"), path("new")));
+    EXPECT_FALSE(overlay.hard_link(path("other"), path("new")));
+    EXPECT_FALSE(overlay.make_directory(path("new")));
+    EXPECT_FALSE(overlay.remove(path("other")));
+    EXPECT_THAT(posix_disk().list(directory_).value(), testing::ElementsAre("other"));
 }
 
 }  // namespace

@@ -179,6 +179,7 @@ class Unprivileged(SingleServerCase):
         client = self.start(*IN_MEMORY, prefix=self.prefix).client()
         client.call("SET", "k", "v")
         client.call("FUNCTION", "LOAD", "#!lua name=a\nredis.register_function('f', function() return 1 end)")
+        os.chown(self.data, NOBODY, NOBODY)  # too late: the manifest is in memory
         for command in (("SAVE",), ("CONFIG", "SET", "appendonly", "yes"), ("CONFIG", "SET", "save", "1 1")):
             with self.subTest(command):
                 self.assertRaises(ErrorReply, client.call, *command)
@@ -206,7 +207,7 @@ class Unprivileged(SingleServerCase):
         if self.start(*IN_MEMORY, prefix=self.prefix, probe=None).comes_up("DBSIZE"):
             self.assertEqual(self.node.call("GET", "k"), b"v")
         else:
-            self.assertIn("Permission denied", self.node.log_end())
+            self.assertIn("read-only", self.node.log_end())
 
     def test_with_a_log_it_is_refused_and_names_the_remedy(self):
         for options in ((), ("--save", ""), ("--appendonly", "no")):
@@ -253,6 +254,8 @@ class Image(SingleServerCase):
         self.assertEqual(self.protected_mode(text.encode(), "redis-server", "-"), "yes")
         self.assertEqual(self.protected_mode(b"", "--protected-mode", "yes"), "yes")
         self.assertEqual(self.protected_mode(b"", "torc-server"), "yes")
+        (self.root / "missing.conf").mkdir()  # what Docker mounts in place of a missing file
+        self.assertEqual(self.protected_mode(b"", "missing.conf"), "yes")
         self.assertEqual(self.protected_mode(b"", "redis-server"), "no")
         self.assertEqual(self.protected_mode(b"# protected-mode yes\n", "redis.conf"), "no")
 

@@ -73,17 +73,14 @@ std::string after_removal(std::string_view configured, const std::string& curren
     return others.empty() ? "nopass" : others;
 }
 
-std::string encode_users(const std::map<std::string, std::string>& users) {
-    std::string text;
-    for (const auto& [name, rules] : users) text += fmt::format("{} {}\n", name, rules);
-    return text;
-}
-
-std::map<std::string, std::string> decode_users(std::string_view text) {
+/// Splits each line after its first one or two words.
+std::map<std::string, std::string> decode_users(std::string_view text, size_t name_words) {
     std::map<std::string, std::string> users;
-    for (const std::string& line : lines_of(text))
-        if (const size_t space = line.find(' '); space != std::string::npos)
-            users.emplace(line.substr(0, space), line.substr(space + 1));
+    for (const std::string& line : lines_of(text)) {
+        size_t space = line.find(' ');
+        if (name_words == 2 && space != std::string::npos) space = line.find(' ', space + 1);
+        if (space != std::string::npos) users.emplace(line.substr(0, space), line.substr(space + 1));
+    }
     return users;
 }
 
@@ -98,8 +95,8 @@ SharedUsers::SharedUsers(UserTable& users, Clients& clients, Disk& disk, const C
       disk_(disk),
       directory_(std::move(directory)) {
     users_.take_changed();  // configured users are not replicated
-    users_.mark_as_configured();
-    configured_ = users_.configured();
+    users_.mark_as_read();
+    configured_ = users_.configured().rules;
 }
 
 /// Without the file, as in the directory of an earlier release, nothing tells an edited password from one
@@ -107,8 +104,11 @@ SharedUsers::SharedUsers(UserTable& users, Clients& clients, Disk& disk, const C
 void SharedUsers::read_from_disk() {
     const auto text = load_cluster_file(disk_, directory_, kConfiguredUsersFileName);
     if (text) {
-        stored_ = shared_users_cc::decode_users(*text);
-        reconfigure(std::exchange(configured_, stored_));
+        stored_ = *text;
+        const size_t gap = std::min(text->find("\n\n"), text->size());
+        before_copy_ = shared_users_cc::decode_users(text->substr(gap), 2);
+        reconfigure(std::exchange(configured_, shared_users_cc::decode_users(text->substr(0, gap), 1)),
+                    false);
         for (const auto& [name, entry] : entries())
             if (!name.contains(' ')) apply(name);
     } else if (text.error().kind != ErrorKind::not_found) {
@@ -120,21 +120,31 @@ void SharedUsers::read_from_disk() {
 
 Result<void> SharedUsers::commit_with_configuration() {
     const std::lock_guard storing(stored_mutex_);
-    const Users configured = users_.configured();
+    const UserTable::Configured configured = users_.configured();
+    std::string text;
     {
         const std::lock_guard guard(mutex_);
         gather();
-        if (configured != configured_) reconfigure(configured);
+        if (configured.rules != configured_) reconfigure(configured.rules, configured.was_written);
+        text = configuration_text();
     }
     // The overrides are stored first. After a crash in between, the next start finds the same edits again.
-    if (auto committed = commit(); !committed || configured == stored_) return committed;
-    const auto stored = store_cluster_file(disk_, directory_, kConfiguredUsersFileName,
-                                           shared_users_cc::encode_users(configured), Readers::owner);
+    if (auto committed = commit(); !committed || text == stored_) return committed;
+    const auto stored = store_cluster_file(disk_, directory_, kConfiguredUsersFileName, text, Readers::owner);
     if (!stored)
         return fail(stored.error().kind,
                     "ERR The users have changed, but a restart may undo that: " + stored.error().message);
-    stored_ = configured;
+    stored_ = std::move(text);
     return {};
+}
+
+std::string SharedUsers::configuration_text() const {
+    std::string text;
+    for (const Users* some : {&configured_, &before_copy_}) {
+        for (const auto& [name, rules] : *some) text += fmt::format("{} {}\n", name, rules);
+        text += '\n';
+    }
+    return text;
 }
 
 void SharedUsers::gather() {
@@ -202,7 +212,7 @@ void SharedUsers::apply(const std::string& user) {
 }
 
 /// Adds an override for each part in which `configured` differs from the configuration so far.
-void SharedUsers::reconfigure(Users configured) {
+void SharedUsers::reconfigure(Users configured, bool was_written) {
     using namespace shared_users_cc;
     std::set<std::string> users;
     for (const Users* some : {&configured_, &configured})
@@ -212,6 +222,13 @@ void SharedUsers::reconfigure(Users configured) {
         const Parts shared = replicated(user), current = in_force(user);
         for (const Part part : {kPasswords, kPermissions}) {
             if (to[part] == from[part]) continue;
+            const std::string user_and_part = fmt::format("{} {}", user, kPartNames[part]);
+            if (was_written && to[part] == current[part]) {
+                before_copy_.try_emplace(user_and_part, from[part]);
+            } else if (const auto before = before_copy_.extract(user_and_part);
+                       before && before.mapped() == to[part]) {
+                continue;
+            }
             const std::string name = override_name(user, part, to[part]);
             if (entries().contains(name)) note(name, std::nullopt);  // the same text again needs a new stamp
             if (to[part] == shared[part]) continue;

@@ -8,6 +8,8 @@
 //   configuration has that same value. So a rolling restart changes one node at a time, and nodes that join
 //   later follow.
 // - A command that changes the part ends its overrides.
+// - CONFIG REWRITE and ACL SAVE copy what commands have set into the configuration. If the earlier file comes
+//   back, as a deployment tool may arrange, that is no edit: it would undo those commands on all nodes.
 //
 // Thread rule: any thread.
 #pragma once
@@ -53,7 +55,8 @@ class SharedUsers final : public ReplicatedMap {
     std::optional<std::string> overriding(const std::string& user, Part part) const;
     Parts in_force(const std::string& user) const;
     void apply(const std::string& user);
-    void reconfigure(Users configured);
+    void reconfigure(Users configured, bool was_written);
+    std::string configuration_text() const;
     void end_overrides(const std::string& user, Part part);
     void warn_of_ignored_passwords() const;
 
@@ -62,8 +65,9 @@ class SharedUsers final : public ReplicatedMap {
     Disk& disk_;
     const std::string directory_;
     Users configured_;
+    Users before_copy_;        // by "USER PART": what the configuration had before the server wrote that part
     std::mutex stored_mutex_;  // taken before the map's mutexes
-    Users stored_;             // as in the file of configured users
+    std::string stored_;       // the file of configured users
 };
 
 }  // namespace torc

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/io/copy_queue.h"
 #include "base/io/log.h"
 #include "engine/all_shards_locked.h"
 #include "node/local/core/node_core.h"
@@ -84,7 +85,7 @@ Result<void> RdbSave::keep_last_complete_file() {
     log_warning("{} is written without keys that are damaged on disk; see `torc check`", path);
     if (disk.exists(kept) || !is_own_rdb(disk, node_.config)) return {};
     log_warning("The previous file is kept as {}", kept);
-    if (auto linked = disk.hard_link(path, kept); !linked) return linked;
+    if (auto linked = link_or_copy(disk, path, kept); !linked) return linked;
     return disk.sync_directory(node_.config.text("dir"));
 }
 

@@ -107,6 +107,21 @@ TEST_F(SharedUsersTest, WhatTheConfigurationSaysIsEachNodesOwn) {
     EXPECT_TRUE(b.users.find(kDefaultUser)->needs_no_password());
 }
 
+TEST_F(SharedUsersTest, TheFileFromBeforeARewriteUndoesNoCommand) {
+    places[0]->set(kDefaultUser, {">b"});
+    places[0]->set("ann", {"on", ">secret"});
+    places[0]->users.mark_as_written();
+    talk(*places[0], *places[1]);
+    restart(places[0], "a", "");
+    talk(*places[0], *places[1]);
+    for (const Place* one : {places[0].get(), places[1].get()}) {
+        EXPECT_EQ(one->passwords(), "b");
+        EXPECT_NE(one->rules("ann"), "none");
+    }
+    restart(places[0], "a", "c");
+    EXPECT_EQ(places[0]->passwords(), "c") << "a real edit still wins";
+}
+
 TEST_F(SharedUsersTest, TheBookOutlivesTheProcess) {
     Place& a = *places[0];
     EXPECT_FALSE(a.book.begin_store());
