@@ -50,7 +50,7 @@ class LiveImport {
         StreamImport::Report stream;
         Losses losses;            // since the last snapshot began, also in earlier runs
         uint64_t new_losses = 0;  // in this run
-        SourcePosition position;                          // the target has the stream up to here
+        SourcePosition position;  // the target has the stream up to here
         uint64_t snapshot_bytes = 0, received_bytes = 0;  // 0: the source doesn't say
         double loaded = 0;                                // the fraction of the snapshot
         int64_t silent_ms = 0;                            // since the source was last heard

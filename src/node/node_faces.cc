@@ -199,7 +199,7 @@ PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& bac
     facts.loading_loaded_bytes =
         static_cast<uint64_t>(static_cast<double>(facts.log_bytes) * node.store->load_progress());
     if (facts.loading) return facts;
-    facts.last_write_ok = node.store->log().state() == Log::State::ok;
+    facts.last_write_ok = !node.store->log_enabled() || node.store->log().state() == Log::State::ok;
     facts.log_live_bytes = node.store->segments().live_bytes();
     facts.log_buffered_bytes = node.store->log().buffered_bytes();
     facts.log_segments = node.store->segments().list().size();

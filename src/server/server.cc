@@ -342,7 +342,7 @@ void Server::fit_open_files() {
     const auto [possible, data_files] = make_room_for_files(wanted);
     posix_file_cache().set_limit(data_files);
     if (possible >= wanted) return;
-    config_.live.maxclients.store(possible);
+    config_.note("maxclients", std::to_string(possible));
     log_warning(
         "maxclients lowered from {} to {}: the limit on open files is too low. Raise it (ulimit -n, "
         "LimitNOFILE) or set maxclients",

@@ -18,8 +18,8 @@
 namespace torc {
 
 struct TableFileStats {
-    uint64_t memory_bytes = 0;  // footers, indexes and filters
-    uint64_t block_reads = 0;   // by point lookups, since the start
+    uint64_t memory_bytes = 0;   // footers, indexes and filters
+    uint64_t block_reads = 0;    // by point lookups, since the start
     uint64_t useless_reads = 0;  // of those: the filter let an absent key pass
 };
 

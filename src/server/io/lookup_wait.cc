@@ -16,7 +16,7 @@ Result<void> watch_lookup(const NameLookup& lookup, Descriptor& done) {
     OwnedFd copy(::fcntl(lookup.fd(), F_DUPFD_CLOEXEC, 0));
     if (copy.get() < 0) return fail(ErrorKind::io, std::strerror(errno));
     IoError error;
-    done.assign(copy.get(), error);
+    (void)done.assign(copy.get(), error);
     if (error) return fail(ErrorKind::io, error.message());
     copy.release();
     return {};

@@ -183,6 +183,7 @@ class Unprivileged(SingleServerCase):
         for command in (("SAVE",), ("CONFIG", "SET", "appendonly", "yes"), ("CONFIG", "SET", "save", "1 1")):
             with self.subTest(command):
                 self.assertRaises(ErrorReply, client.call, *command)
+        self.assertEqual(self.node.field("aof_last_write_status"), "ok")
         client.call("APPEND", "k", "w")
         self.assertEqual((client.call("GET", "k"), client.call("FCALL", "f", 0)), (b"vw", 1))
         client.call("FLUSHALL")

@@ -64,6 +64,10 @@ class MachineLimits(unittest.TestCase):
                               "memory/memory.stat": "cache 0\nhierarchical_memory_limit 536870912"})
         self.assertEqual(self.figures(node)[1], 512 << 20)
 
+    def test_a_lowered_maxclients_is_shown(self):
+        node = self.start(["prlimit", "--nofile=256:256", "setpriv", "--bounding-set=-sys_resource"])
+        self.assertEqual((node.call("CONFIG", "GET", "maxclients")[1], node.field("maxclients")), (b"192", "192"))
+
     def fill(self, node, count):
         with node.client(60) as client:
             return client.pipeline([("SET", number, VALUE) for number in range(count)], chunk=100)

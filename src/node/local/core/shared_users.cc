@@ -97,6 +97,7 @@ SharedUsers::SharedUsers(UserTable& users, Clients& clients, Disk& disk, const C
     users_.take_changed();  // configured users are not replicated
     users_.mark_as_read();
     configured_ = users_.configured().rules;
+    default_passwords_ = in_force(std::string(kDefaultUser))[kPasswords];
 }
 
 /// Without the file, as in the directory of an earlier release, nothing tells an edited password from one
@@ -125,7 +126,10 @@ Result<void> SharedUsers::commit_with_configuration() {
     {
         const std::lock_guard guard(mutex_);
         gather();
-        if (configured.rules != configured_) reconfigure(configured.rules, configured.was_written);
+        if (configured.rules != configured_) {
+            reconfigure(configured.rules, configured.was_written);
+            default_passwords_ = in_force(std::string(kDefaultUser))[kPasswords];
+        }
         text = configuration_text();
     }
     // The overrides are stored first. After a crash in between, the next start finds the same edits again.
@@ -155,6 +159,7 @@ void SharedUsers::gather() {
         for (const Part part : {kPasswords, kPermissions})
             if (before[part] != after[part]) end_overrides(name, part);
         note(name, std::move(rules));
+        if (name == kDefaultUser) default_passwords_ = after[kPasswords];
     }
 }
 
@@ -202,7 +207,9 @@ SharedUsers::Parts SharedUsers::in_force(const std::string& user) const {
 }
 
 void SharedUsers::apply(const std::string& user) {
-    const Parts parts = in_force(user);
+    Parts parts = in_force(user);
+    if (user == kDefaultUser && std::exchange(default_passwords_, parts[kPasswords]) == parts[kPasswords])
+        parts[kPasswords] = shared_users_cc::parts_of(users_.find(user)->describe())[kPasswords];
     std::optional<std::string> rules;
     if (!parts[kPermissions].empty()) rules = parts[kPasswords] + ' ' + parts[kPermissions];
     if (const auto why = users_.adopt(user, rules))

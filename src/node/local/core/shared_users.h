@@ -65,6 +65,9 @@ class SharedUsers final : public ReplicatedMap {
     Disk& disk_;
     const std::string directory_;
     Users configured_;
+    /// Those of `default`, as last in force. Until they change, this node keeps what CONFIG SET has put in
+    /// their place.
+    std::string default_passwords_;
     Users before_copy_;        // by "USER PART": what the configuration had before the server wrote that part
     std::mutex stored_mutex_;  // taken before the map's mutexes
     std::string stored_;       // the file of configured users

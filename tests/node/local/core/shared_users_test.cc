@@ -122,6 +122,19 @@ TEST_F(SharedUsersTest, TheFileFromBeforeARewriteUndoesNoCommand) {
     EXPECT_EQ(places[0]->passwords(), "c") << "a real edit still wins";
 }
 
+TEST_F(SharedUsersTest, APasswordOfConfigSetOutlastsAChangeOfPermissions) {
+    Place &a = *places[0], &b = *places[1];
+    a.users.set_default_password("c");
+    b.set(kDefaultUser, {"-keys"});
+    talk(b, a);
+    EXPECT_EQ(a.passwords(), "c");
+    EXPECT_THAT(a.rules(kDefaultUser), testing::HasSubstr("-keys"));
+    clock.advance_ms(1);
+    b.set(kDefaultUser, {">b"});
+    talk(b, a);
+    EXPECT_EQ(a.passwords(), "b");
+}
+
 TEST_F(SharedUsersTest, TheBookOutlivesTheProcess) {
     Place& a = *places[0];
     EXPECT_FALSE(a.book.begin_store());
