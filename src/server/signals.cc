@@ -29,7 +29,7 @@ void change_signal_mask(int how, std::initializer_list<int> signals) {
 
 void ignore_stray_signals() {
     change_signal_mask(SIG_BLOCK, {SIGHUP});
-    for (const int signal : {SIGPIPE, SIGUSR1, SIGUSR2, SIGALRM}) (void)std::signal(signal, SIG_IGN);
+    for (const int signal : {SIGPIPE, SIGXFSZ, SIGUSR1, SIGUSR2, SIGALRM}) (void)std::signal(signal, SIG_IGN);
 }
 
 void defer_stop_signals() {

@@ -12,7 +12,7 @@
 namespace torc {
 
 /// Blocks SIGHUP, and ignores the signals that would otherwise end the process although nobody asks for that:
-/// SIGPIPE, SIGUSR1, SIGUSR2 and SIGALRM. Call it first in main().
+/// SIGPIPE, SIGXFSZ, SIGUSR1, SIGUSR2 and SIGALRM. Call it first in main().
 void ignore_stray_signals();
 
 /// Blocks SIGTERM and SIGINT. Call it before any thread starts, because threads inherit the mask.
