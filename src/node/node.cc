@@ -305,6 +305,10 @@ bool Node::serves_clients() const {
     return !loading() && core_->cluster->gathered();
 }
 
+bool Node::looks_for_peers() const {
+    return core_->cluster != nullptr && !core_->cluster->gathered();
+}
+
 std::string Node::why_not_ready() const {
     if (core_->is_stopping.load()) return "stopping";
     if (loading() || core_->importing.load()) return "loading";

@@ -94,6 +94,8 @@ class Node {
     /// False while a node of a cluster with others still loads, or hasn't found them: a client that can't
     /// connect goes to another node, where one that gets an error shows it. Any thread.
     bool serves_clients() const;
+    /// True while a cluster node that has just started answers -LOADING, because it is looking for its peers.
+    bool looks_for_peers() const;
     /// May clients be sent here? Empty, or what is missing, in a few words: it loads, is no member of its cluster yet
     /// or any more, or is about to end. Any thread.
     std::string why_not_ready() const;

@@ -129,6 +129,7 @@ Server::Server(Config& config, Disk& disk)
       context_(1),
       signals_(context_),
       doors_timer_(context_.get_executor()),
+      ready_timer_(context_.get_executor()),
       tls_contexts_(config) {}
 
 Server::~Server() = default;
@@ -200,6 +201,12 @@ Result<void> Server::open_doors() {
 /// Once both are true; a node of a cluster may be loaded before it lets clients in.
 void Server::say_ready() {
     if (!is_loaded_ || !doors_open_) return;
+    if (node_->looks_for_peers()) {
+        ready_timer_.expires_after(kDoorsWait);
+        return ready_timer_.async_wait([this](const IoError& error) {
+            if (!error) say_ready();
+        });
+    }
     log_notice("Ready to accept connections");
     service_manager_.tell("STATUS=Ready to accept connections\nREADY=1");
 }

@@ -88,7 +88,7 @@ class Server {
     const ServiceManager service_manager_;
     asio::io_context context_;  // the main thread's
     SignalReader signals_;
-    LoopTimer doors_timer_;
+    LoopTimer doors_timer_, ready_timer_;
     bool doors_open_ = false, is_loaded_ = false;
     std::unique_ptr<Node> node_;
     std::unique_ptr<DiskPool> disk_pool_;

@@ -57,6 +57,7 @@ class ServiceManager(SingleServerCase):
                 self.start(*options, probe=None,
                            prefix=[*self.environment, "sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh"])
                 self.assertIn(b"READY=1", self.manager.recv(1000).splitlines())
+                self.assertEqual(self.node.call("PING"), b"PONG")
                 self.assertEqual(int(self.node.field("process_id")), self.node.process.pid)
                 self.assertEqual(self.node.terminate(), 0)
                 self.assertEqual(self.manager.recv(1000), b"STOPPING=1")
