@@ -1,6 +1,7 @@
 # What `cmake --install` and the Debian package (scripts/package) put where.
 include(GNUInstallDirs)
 install(TARGETS torc-server torc)
+install(FILES ${CMAKE_SOURCE_DIR}/conf/cluster.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/torc)
 
 # The sample configuration, with what differs for a service filled in.
 file(READ ${CMAKE_SOURCE_DIR}/conf/torc.conf configuration)

@@ -311,6 +311,7 @@ torc_test(FULL NAME compat.own_words_newer LABELS compat TIMEOUT 60 COMMAND ${ow
 torc_test(FULL NAME process.sentinel_migration LABELS process TIMEOUT 300 COMMAND ${python} ${here}/manual/sentinel_migration_test.py ${server})
 # The redis-cli examples of README.md and docs/guide.
 torc_test(NAME process.guide LABELS process TIMEOUT 300 COMMAND ${python} ${here}/manual/guide_test.py ${server})
+torc_test(NAME process.production_page LABELS process TIMEOUT 300 COMMAND ${python} ${here}/manual/production_page_test.py ${server} ${tool})
 
 # ---- bench: smoke tests of the benchmarks
 # The benchmark of a cluster, as small as it gets, so that it still runs on the day it is needed. No figure is judged.

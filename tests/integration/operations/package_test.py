@@ -49,6 +49,7 @@ class Package(unittest.TestCase):
                           subprocess.run(["dpkg-deb", "--info", str(package), "conffiles"], check=True, text=True,
                                          stdout=subprocess.PIPE).stdout)
             self.check_notices((root / "usr/share/doc/torc/copyright").read_bytes())
+            self.assertIn(b"\ncluster-enabled yes\n", (root / "usr/share/torc/cluster.conf").read_bytes())
             (root / "data").mkdir()
             client = redis.Redis(unix_socket_path=f"{place}/socket")
             server = subprocess.Popen([root / "usr/bin/torc-server", root / "etc/torc/torc.conf", "--port", "0",
