@@ -17,7 +17,7 @@ class NodeClock final : public Clock {
   public:
     /// Smaller changes of a clock don't count as steps.
     static constexpr int64_t kMinStepUs = 100'000;
-    /// Earlier bus versions state deadlines in cluster time.
+    /// Earlier bus versions state deadlines in cluster time. This copies bus_since::kDeadlineTime.
     static constexpr uint16_t kDeadlineTimeSince = 11;
 
     /// Shows the time of `machine`, which must outlive it, until an offset is set.

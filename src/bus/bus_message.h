@@ -89,7 +89,6 @@ struct FrameLsns {
     Lsn logged = 0;    // its own last change
     Lsn followed = 0;  // the highest LSN that it has taken from other nodes
     static constexpr size_t kSize = 16;
-    static constexpr uint16_t kSince = 10;
 };
 
 struct BusFrameHead {
@@ -118,41 +117,32 @@ struct MergeMessage {
     /// Encoded as in write_receipt.h, or empty. A receipt goes with a forwarded write, and an author with a
     /// write that is sent again by the node that forwarded it.
     std::string_view receipt = {}, author = {};
-    /// The version that has `seen` and BusStatus::concurrent.
-    static constexpr uint16_t kRacesSince = 9;
 };
-/// An owner's share of a write to large cells. As a merge, but for cells that the receiver should hold as they were
-/// before it there's a patch (repl/cell/cell_patch.h). Version 8.
+/// An owner's share of a write to large cells. As a merge, but for cells that the receiver should hold as
+/// they were before it there's a patch (repl/cell/cell_patch.h).
 struct PatchMessage {
     uint64_t op = 0;
     std::string_view changes;
-    static constexpr uint16_t kSince = 8;
-    /// The version in which a patch may be an edit (repl/cell/cell_edit.h).
-    static constexpr uint16_t kEditsSince = 9;
 };
 struct AckMessage {
     uint64_t op = 0;
     BusStatus status = BusStatus::done;
     /// With `partly` alone: a bit for each change of the merge, lowest first. Set: it wasn't joined.
     std::string_view refused = {};
-    /// With `done` alone: so many operations with the numbers behind `op` are done as well. Version 4.
+    /// With `done` alone: so many operations with the numbers behind `op` are done as well.
     uint16_t more = 0;
-    static constexpr uint16_t kMoreSince = 4;
 };
 struct ReadMessage {
     uint64_t op = 0;
     bool cells = false;  // else one digest over all keys
     boost::container::small_vector<std::string_view, 1> keys;
     /// Of a digest: where it's this one, an ack says so (and may say it for many, AckMessage::more).
-    /// Version 5.
     std::optional<uint64_t> expected = std::nullopt;
-    static constexpr uint16_t kExpectedSince = 5;
     /// Of one key's cell: what a copy with this digest lacks, as deltas or whole (0: whole). Without it, a
     /// cell in pages comes as its head.
     std::optional<uint64_t> since = std::nullopt;
     /// Of one key: a step of fetching its collection (keyspace/cells/collection_fetch.h).
     std::string_view question = {};
-    static constexpr uint16_t kMissingSince = 8;
 };
 struct ReadReply {
     uint64_t op = 0;
@@ -160,8 +150,8 @@ struct ReadReply {
     uint64_t digest = 0;
     std::string_view changes;  // cells: keys that are there
 };
-/// "torc.as USER" stands before a command that runs a script for a user who may not do everything, and as a command of its
-/// own before a transaction with one. Version 6.
+/// "torc.as USER" stands before a command that runs a script for a user who may not do everything, and as a
+/// command of its own before a transaction with one.
 inline constexpr std::string_view kRunAs = "torc.as";
 struct ForwardMessage {
     uint64_t op = 0;
@@ -178,12 +168,9 @@ struct ForwardMessage {
     bool transaction = false;
     bool watches = false;  // the transaction's session must still watch what it was told to
     bool local = false;    // the client is on the sender's machine
-    /// Of a transaction: the client's user, for ACL WHOAMI and the like. It grants nothing. Version 9.
+    /// Of a transaction: the client's user, for ACL WHOAMI and the like. It grants nothing.
     std::optional<std::string_view> user = std::nullopt;
-    static constexpr uint16_t kUserSince = 9;
-    /// The version in which a part of a split read may have keys of several slots.
-    static constexpr uint16_t kManySlotsSince = 10;
-    DbId db = 0;  // that the client has selected. Only 0 before kBusVersionDatabases
+    DbId db = 0;  // that the client has selected. Only 0 before bus_since::kDatabases
     std::vector<std::vector<std::string_view>> commands;
     /// When sending, in place of `commands` and `db`.
     const PackedCommands* packed = nullptr;
@@ -208,17 +195,14 @@ struct SessionEnd {
 struct FlushMessage {
     uint64_t op = 0;
     bool onward = false;  // the receiver first flushes its own messages to its peers
-    static constexpr uint16_t kSince = 10;
 };
 struct UnblockMessage {
     uint64_t client = 0;  // its id on the sender
     bool with_error = false;
-    static constexpr uint16_t kSince = 10;
 };
-/// Version 2. Answered once everything that the receiver had logged when this came is synced.
+/// Answered once everything that the receiver had logged when this came is synced.
 struct SyncMessage {
     uint64_t op = 0;
-    static constexpr uint16_t kSince = 2;
 };
 /// Tombstones that nobody needs any more: each goes where it still has this digest.
 struct ReapMessage {
@@ -226,11 +210,10 @@ struct ReapMessage {
     std::vector<std::pair<std::string_view, uint64_t>> keys;
 };
 
-/// From who was dialled to who dialled, on that link: does this thread send its writes to me, by what it knows
-/// of me and over this very link? There's no answer while it doesn't. Version 6.
+/// From who was dialled to who dialled, on that link: does this thread send its writes to me, by what it
+/// knows of me and over this very link? There's no answer while it doesn't.
 struct QuestionMessage {
     uint64_t number = 0;
-    static constexpr uint16_t kSince = 6;
 };
 struct SendingMessage {
     uint64_t number = 0;  // the question's
@@ -240,7 +223,6 @@ struct SendingMessage {
 /// Asks the thread that has dialled this link for a read lease.
 struct LeaseRequest {
     std::optional<int64_t> requested_ms;  // by the sender's clock. Nothing: the sender has given its lease up
-    static constexpr uint16_t kSince = 10;
 };
 /// It also says that the thread's writes from before the request have reached all holders of a lease.
 struct LeaseGrant {
@@ -249,22 +231,19 @@ struct LeaseGrant {
     uint16_t threads = 1;
     ShardSet missed = {};  // the holder may lack writes of this thread to these shards
 };
-/// Sent before anything is decided in that node's place; to itself, too. See keyspace/cluster_state/doubted_nodes.h.
-/// Version 6.
+/// Sent before anything is decided in that node's place; to itself, too. See
+/// keyspace/cluster_state/doubted_nodes.h.
 struct DoubtMessage {
     NodeId node = 0;
     uint64_t incarnation = 0;
-    static constexpr uint16_t kSince = 6;
 };
 
-/// At most once, in the order in which one connection published. Version 6.
+/// At most once, in the order in which one connection published.
 struct PublishMessage {
     bool to_shard_channel = false;
     std::string_view channel;
     std::string_view text;
     bool is_event = false;  // a keyspace event, which never goes to a shard channel
-    static constexpr uint16_t kSince = 6;
-    static constexpr uint16_t kEventsSince = 10;  // the version that has `is_event`
 };
 
 /// Changes to the subscriptions of one I/O thread's connections.
@@ -285,56 +264,47 @@ struct SubscribersMessage {
     std::vector<Entry> entries;
     bool has_cluster_clients = false;  // one has read the slot map, on any node
     static constexpr uint8_t kKinds = 3;
-    static constexpr uint16_t kSince = 10;
 };
 struct ConfirmMessage {
     uint64_t number = 0;
 };
 
-/// The ACL users, as node/local/core/shared_users.h writes them. Version 6.
+/// The ACL users, as node/local/core/shared_users.h writes them.
 struct UsersMessage {
     std::string_view news;
-    static constexpr uint16_t kSince = 6;
 };
 
-/// The libraries of functions, as node/local/core/replicated_map.h writes them. Version 8.
+/// The libraries of functions, as node/local/core/replicated_map.h writes them.
 struct FunctionsMessage {
     std::string_view news;
-    static constexpr uint16_t kSince = 8;
 };
 
 /// Asks how old the linearizable entries are that the receiver still needs, or answers that.
 struct BacklogMessage {
     int64_t asked_ms = 0;                   // by the clock of the node that asks
     std::optional<uint32_t> needed_age_ms;  // nothing in a question
-    static constexpr uint16_t kSince = 10;
 };
 
 /// A script that the sender's later commands on this link name by its SHA-1.
 struct ScriptMessage {
     bool is_withdrawn = false;
     std::string_view text;  // the source, or the SHA-1 if it is withdrawn
-    static constexpr uint16_t kSince = 10;
 };
 
 /// The keyspace events that the sender publishes to its clients (node/peers/event_relay.h).
 struct EventsMessage {
     uint64_t kinds = 0;  // Notifier::kinds(); 0 ends the subscription
-    static constexpr uint16_t kSince = 9;
 };
 
 /// A message of one consensus group, between the first I/O threads of two nodes.
 struct ConsensusMessage {
     uint16_t group = 0;
     std::string_view bytes;
-    static constexpr uint16_t kSince = 9;
-    static constexpr uint16_t kPatchesSince = 10;  // in the changes of entries
 };
 
-/// The sender has clients that cache what they read, or has none any more. Version 8, as the next two.
+/// The sender has clients that cache what they read, or has none any more.
 struct TrackingMessage {
     bool wants = false;
-    static constexpr uint16_t kSince = 8;
 };
 struct TellingMessage {
     uint64_t since = 0;  // the sender's number for the time from which on it has told everything
@@ -354,14 +324,12 @@ struct WrittenMessage {
     uint64_t client = 0;  // except for a merge: the id of the receiver's connection that has changed the keys
     int64_t read_ns = 0;  // for a merge: the sender hasn't served the old values after this time
     std::vector<std::string_view> keys = {};
-    static constexpr uint16_t kSince = 10;
 };
 
-/// First in each frame of a node that knows of early reaping. Version 8, as the next.
+/// First in each frame of a node that knows of early reaping.
 struct RoundMessage {
     uint64_t reached = 0;  // by the sender, when it began the frame
     uint64_t fence = 0;
-    static constexpr uint16_t kSince = 8;
 };
 struct ProgressMessage {
     uint64_t actor = 0;
@@ -370,15 +338,8 @@ struct ProgressMessage {
     bool takes_part = false;
     ShardSet foreign = {};  // of these it has held cells that aren't its own, in its last two rounds
     bool is_refilling = false;  // ReapingRounds::is_refilling()
-    static constexpr uint16_t kRefillingSince = 10;
     friend bool operator==(const ProgressMessage&, const ProgressMessage&) = default;
 };
-
-/// Cells may hold collections from this version on.
-inline constexpr uint16_t kCollectionsSince = 7;
-
-/// No context gets a floor (repl/cell/cell_trim.h) while somebody doesn't speak version 3.
-inline constexpr uint16_t kFloorsSince = 3;
 
 /// Key and cell as they stand in `changes`, any number one after another. The cell's local flag is cleared.
 void append_change(std::string& changes, std::string_view key, std::string_view cell);

@@ -75,9 +75,8 @@ void LinkRouter::on_frame(BusLink& direct, std::string_view payload) {
 BusLink* LinkRouter::carrier_to(NodeId node) const {
     const auto found = slots_.find(dialled_key(node));
     BusLink* const direct = found == slots_.end() ? nullptr : found->second.direct;
-    return direct != nullptr && direct->version() >= RelayMessage::kSince && members_.contains(node)
-               ? direct
-               : nullptr;
+    return direct != nullptr && direct->version() >= bus_since::kRelays && members_.contains(node) ? direct
+                                                                                                   : nullptr;
 }
 
 void LinkRouter::send(NodeId first_hop, const RelayMessage& message) const {

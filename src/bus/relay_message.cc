@@ -37,7 +37,7 @@ std::optional<RelayMessage> decode_relay(std::string_view frame) {
     message.payload = in.string(frame.size());
     const bool is_piece = message.kind == Kind::piece || message.kind == Kind::last_piece;
     if (!in.finished() || message.kind < Kind::ping || message.kind > Kind::move ||
-        message.version < RelayMessage::kSince || is_piece == message.payload.empty())
+        message.version < bus_since::kRelays || is_piece == message.payload.empty())
         return std::nullopt;
     return message;
 }

@@ -13,8 +13,6 @@
 namespace torc {
 
 struct RelayMessage {
-    static constexpr uint16_t kSince = 10;  // the bus version
-
     enum class Kind : uint8_t {
         ping = 1,
         pong = 2,

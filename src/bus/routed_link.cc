@@ -88,7 +88,7 @@ RoutedLink::RoutedLink(BusUser& user, BusLink& carrier, const RelayMessage& gree
       tunnel_(std::make_unique<Tunnel>(carrier, greeting)) {}
 
 bool RoutedLink::has_pieces() const {
-    return version_ >= kBusVersionPieces && lane_ != kControlLane;
+    return version_ >= bus_since::kPieces && lane_ != kControlLane;
 }
 
 void RoutedLink::send(std::string_view payload) {

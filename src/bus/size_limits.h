@@ -4,12 +4,10 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "cluster/wire/bus_features.h"
 #include "cluster/wire/bus_frame.h"
 
 namespace torc {
-
-/// From this version on, a data link sends a large frame in pieces (bus/piece_stream.h).
-inline constexpr uint16_t kBusVersionPieces = 10;
 
 struct SizeLimits {
     size_t frame_bytes = 0;
@@ -24,11 +22,11 @@ struct SizeLimits {
 
 /// These follow from the 32-bit lengths of messages and log frames. The directives' defaults are lower.
 inline constexpr SizeLimits kSizeLimits{UINT32_MAX, size_t{2} << 30, size_t{1} << 30};
-/// For nodes below kBusVersionPieces.
+/// For nodes below bus_since::kPieces.
 inline constexpr SizeLimits kOneFrameLimits{kMaxBusFrame, size_t{32} << 20, size_t{24} << 20};
 
 constexpr const SizeLimits& size_limits_of(uint16_t bus_version) {
-    return bus_version >= kBusVersionPieces ? kSizeLimits : kOneFrameLimits;
+    return bus_version >= bus_since::kPieces ? kSizeLimits : kOneFrameLimits;
 }
 
 }  // namespace torc

@@ -1,5 +1,5 @@
 // The two parts of a merge that let a forwarded write be finished without its coordinator
-// (docs/internals/replication.md, "Finishing a write"). Bus version 9.
+// (docs/internals/replication.md, "Finishing a write").
 //
 // Pure functions of bytes; thread-safe. Decoders return nothing for malformed bytes, and views point into
 // them.
@@ -25,7 +25,6 @@ struct WriteReceipt {
     Consistency level = Consistency::quorum;
     std::string_view reply;  // RESP
 
-    static constexpr uint16_t kSince = 9;
     /// A write gets a receipt only if its changes and its reply together have at most so many bytes.
     static constexpr size_t kMaxWriteBytes = 4096;
 };

@@ -80,7 +80,7 @@ void MemberKeys::note_admitted(const BusApplicant& peer, const BusMembers& membe
     if (joins_upgrade && !std::exchange(is_upgrading_, true)) ++changes_;
     if (!peer.key || !is_known_member(members, peer.node)) return;
     if (std::exchange(keys_[peer.node], *peer.key) != *peer.key) ++changes_;
-    if (peer.version < kBusVersionVouching)
+    if (peer.version < bus_since::kMemberKeys)
         unable_to_vouch_.insert(peer.node);
     else
         unable_to_vouch_.erase(peer.node);

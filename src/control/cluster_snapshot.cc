@@ -17,7 +17,8 @@ bool is_unresponsive(const Member& member, uint16_t link_version, const RelayTab
     if (member.liveness == Liveness::suspect && member.ping_sent_ms != 0 && now_ms - member.ping_sent_ms >= kUnheardMs)
         return true;
     if (!relays.is_silent(member.facts.id)) return false;
-    return link_version == 0 ? now_ms - member.last_heard_ms >= kUnheardMs : link_version >= RelayMessage::kSince;
+    return link_version == 0 ? now_ms - member.last_heard_ms >= kUnheardMs
+                             : link_version >= bus_since::kRelays;
 }
 
 /// Shards that the node has to do with and doesn't coordinate alone yet.

@@ -68,7 +68,7 @@ ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, c
              .links = ControlLinks(cluster.counters, {settings.sentinel_port, settings.cluster_client_port}),
              .keeper = RingKeeper(disk, settings.directory, clock, cluster.self,
                                   settings.random_seed ^ 0x5eed0001, [this] { on_ring_adopted(); })},
-      version_gate_(disk, settings.directory, cluster.self),
+      version_gate_(disk, settings.directory, cluster.self, state_.links.versions()),
       member_file_(disk, settings.directory, "cluster-members"),
       handoff_file_(disk, settings.directory, "cluster-handoffs"),
       order_file_(disk, settings.directory, cluster.self) {
@@ -139,8 +139,8 @@ void ControlPlane::learn_own_host(const BusLink& link) {
 void ControlPlane::on_link_up(BusLink& link) {
     state_.links.on_link_up(link, state_.clock.wall_ms());
     learn_own_host(link);
-    version_gate_.on_link_up(link.peer(), link.version());
-    clock_sync_.on_link_up(link.peer(), link.version());
+    version_gate_.on_link_up(link.peer());
+    clock_sync_.on_link_up(link.peer());
     state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
     if (!begun_) return;
     state_.membership.on_contact(link.peer(), state_.now());
@@ -150,7 +150,6 @@ void ControlPlane::on_link_up(BusLink& link) {
 
 void ControlPlane::on_link_down(BusLink& link) {
     if (!state_.links.on_link_down(link)) return;
-    clock_sync_.on_peer_lost(link.peer());
     // Sentinel clients lose their connections to a killed node at this same moment, and ask about it at once.
     if (begun_ && state_.settings.sentinel_port != 0) refresh_snapshot();
 }
@@ -214,7 +213,7 @@ void ControlPlane::send_script_kills() {
     const std::shared_ptr<const Topology> topology = cluster_.topology();
     std::vector<NodeId> peers;
     for (const Peer& peer : topology->peers)
-        if (peer.liveness == Liveness::alive && state_.links.version(peer.id) >= ScriptKills::kSince)
+        if (peer.liveness == Liveness::alive && state_.links.version(peer.id) >= bus_since::kScriptKills)
             peers.push_back(peer.id);
     state_.links.send(ControlFrame::script_kill, cluster_.script_kills.on_tick(peers, state_.now_ms()));
 }
@@ -244,8 +243,10 @@ void ControlPlane::on_tick() {
     refresh_facts();
     const int64_t ms = state_.now_ms();
     state_.links.keep(state_.membership);
-    cluster_.scans_within_slots.store(state_.links.all_speak(kBusVersionScanPositions, state_.ring(), cluster_.self));
-    cluster_.members_have_transactions.store(state_.links.all_speak(kBusVersionTransactions, state_.ring(), cluster_.self));
+    cluster_.scans_within_slots.store(
+        state_.links.all_speak(bus_since::kScanPositions, state_.ring(), cluster_.self));
+    cluster_.members_have_transactions.store(
+        state_.links.all_speak(bus_since::kTransactions, state_.ring(), cluster_.self));
     tend_common_version();
     report_disk();
     joiner_.on_tick();
@@ -274,8 +275,8 @@ void ControlPlane::tick_clock(Membership::Now at) {
 
 void ControlPlane::tend_common_version() {
     const uint16_t version = version_gate_.decide(state_.ring());
-    cluster_.databases_enabled.store(version >= kBusVersionDatabases);
-    cluster_.members_read_origins.store(version >= kBusVersionOrigins);
+    cluster_.databases_enabled.store(version >= bus_since::kDatabases);
+    cluster_.members_read_origins.store(version >= bus_since::kOrigins);
     for (const NodeId peer : version_gate_.take_peers_to_tell(state_.ring()))
         state_.links.send(peer, ControlFrame::databases_enabled, version_gate_.announcement());
 }
@@ -286,13 +287,13 @@ void ControlPlane::report_disk() {
     // An idle log doesn't notice that syncs hang, and the others must not leave the ring's next step to this node.
     if (state_.keeper.file().writing_for_ms(state_.now_ms()) >= kStalledMs) disk = std::max(disk, DiskState::stalled);
     if (const auto report = disk_reports_.on_tick(disk, state_.now_ms()))
-        broadcast(ControlFrame::disk_report, DiskReports::kSince, *report);
+        broadcast(ControlFrame::disk_report, bus_since::kDiskReports, *report);
 }
 
 void ControlPlane::request_keys() {
     if (gate() == nullptr) return;
     for (const std::string& request : gate()->key_requests())
-        broadcast(ControlFrame::member_key, kBusVersionVouching, request);
+        broadcast(ControlFrame::member_key, bus_since::kMemberKeys, request);
 }
 
 void ControlPlane::broadcast(ControlFrame kind, uint16_t since_version, std::string_view payload) {
@@ -508,10 +509,10 @@ void ControlPlane::note_foreign_data() {
 void ControlPlane::report_handoffs(const RingTable& ring, const ShardSet& unfinished) {
     const std::string report = HandoffTracker::report(ring, unfinished);
     handoffs_.on_report(*table_, cluster_.self, report);
-    broadcast(ControlFrame::handoffs, HandoffTracker::kSince, report);
+    broadcast(ControlFrame::handoffs, bus_since::kHandoffReports, report);
     // An older release sends no report, and is waited for only while it can't be reached.
     for (const auto& [peer, links] : state_.links.all())
-        if (state_.links.has(peer) && state_.links.version(peer) < HandoffTracker::kSince)
+        if (state_.links.has(peer) && state_.links.version(peer) < bus_since::kHandoffReports)
             handoffs_.on_report(ring, peer, HandoffTracker::report(ring, {}));
 }
 

@@ -139,12 +139,11 @@ class ControlPlane final : public BusControl, public BusUser {
                        }};
     RingDriver driver_{cluster_, state_};
     SnapshotMaker snapshots_{cluster_, state_, joiner_, driver_.step_reports(), relays()};
-    ClockSync clock_sync_{state_.clock, cluster_.self};
+    ClockSync clock_sync_{state_.clock, cluster_.self, state_.links};
     TakeOver take_over_{cluster_};
     Backing backing_{cluster_, state_.links, state_.now_ms()};
     OwnAbsence absence_;
-    StepDown step_down_{cluster_, *state_.settings.level_host,
-                        [this](NodeId peer) { return state_.links.version(peer); }};
+    StepDown step_down_{cluster_, *state_.settings.level_host, state_.links};
     BusyWatch busy_watch_{cluster_, clock_sync_};
     DiskReports disk_reports_;
     WorkerHost* host_ = nullptr;

@@ -149,10 +149,10 @@ void Coordinator::on_timer() {
     transactions_->on_timer();
     peers_.sources.on_timer();
     peers_.scripts.on_timer();
-    cells_.may_page_strings = peers_.links.all_members_speak(ReadMessage::kMissingSince);
-    cells_.may_patch_entries = peers_.cluster.pages_like_its_peers &&
-                               peers_.links.all_members_speak(ConsensusMessage::kPatchesSince);
-    cells_.may_send_group_edits = peers_.links.all_members_speak(kBusVersionGroupEdits);
+    cells_.may_page_strings = peers_.links.all_members_speak(bus_since::kPagedCells);
+    cells_.may_patch_entries =
+        peers_.cluster.pages_like_its_peers && peers_.links.all_members_speak(bus_since::kEntryPatches);
+    cells_.may_send_group_edits = peers_.links.all_members_speak(bus_since::kGroupEdits);
     const std::vector<uint64_t> due = peers_.ops.tick(peers_.fencing.pauses());
     peers_.links.release_buffers();
     server_.sessions().on_timer();

@@ -122,7 +122,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
 
     const Topology& topology() const override { return peers_.plans.topology(); }
     const Peer* knows_strings_only() const override {
-        return peers_.links.peer_older_than(kCollectionsSince);
+        return peers_.links.peer_older_than(bus_since::kCollections);
     }
     EvictionChoice& eviction_choice() override { return evictor_; }
 

@@ -18,7 +18,7 @@ class MessageFlushOp final : public BusOp {
     /// Returns true if there is nobody to wait for.
     bool start(const std::vector<NodeId>& nodes, bool onward) {
         for (const NodeId node : nodes)
-            if (is_alive(node) && peers_.links.version_of(node) >= FlushMessage::kSince &&
+            if (is_alive(node) && peers_.links.version_of(node) >= bus_since::kSubscribers &&
                 peers_.links.send(node, FlushMessage{number, onward}))
                 awaited_.push_back(node);
         return awaited_.empty() && on_deadline();

@@ -15,9 +15,6 @@
 
 namespace torc {
 
-/// From this version on, a node answers requests for the keys of other members.
-inline constexpr uint16_t kBusVersionVouching = 10;
-
 /// A peer whose cluster-secret, or lack of one, matches this node's.
 struct BusApplicant {
     NodeId node = 0;

@@ -19,22 +19,13 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/wire/bus_features.h"
 #include "cluster/wire/bus_key.h"
 #include "cluster/wire/node_id.h"
 
 namespace torc {
 
 inline constexpr uint32_t kBusMagic = 0x43524f54;  // "TORC"
-inline constexpr uint16_t kBusVersionMin = 1;
-inline constexpr uint16_t kBusVersionMax = 11;
-/// An older peer can't read a ring that lets one node coordinate (Coordinators::one).
-inline constexpr uint16_t kBusVersionOneCoordinator = 7;
-/// Older nodes can't read a ring with spares or with Coordinators::all, and don't wait for a switch.
-inline constexpr uint16_t kBusVersionSpares = 9;
-/// Older nodes can't read a ring whose replication factor is changing.
-inline constexpr uint16_t kBusVersionFactorMoves = 10;
-/// Older nodes know neither lock tables nor Coordinators::grown.
-inline constexpr uint16_t kBusVersionTransactions = 10;
 /// Payload bytes of any message before the link stands, except `proofs`.
 inline constexpr size_t kMaxBusHello = 256;
 inline constexpr size_t kMostBusPasswords = 32;

@@ -24,8 +24,6 @@ namespace torc {
 inline constexpr std::string_view kCellNameMarker =
     "\xf9\x1c\xb6\x83\xe4\x57\x9a\xd2\x0e\xc8\x95\x3b\xaf\x61\xed\x8c";
 inline constexpr size_t kCellNameHeaderBytes = kCellNameMarker.size() + 5;
-/// Nodes that speak an older bus version take every name for a key of database 0.
-inline constexpr uint16_t kBusVersionDatabases = 9;
 
 inline bool has_cell_name_header(std::string_view name) {
     return name.size() >= kCellNameHeaderBytes && __builtin_expect(name[0] == kCellNameMarker[0], 0) &&

@@ -17,9 +17,6 @@
 
 namespace torc {
 
-/// Older nodes can't read a ring that has used co-location.
-inline constexpr uint16_t kBusVersionColocation = 10;
-
 /// The reason for refusing some other ring steps during a change.
 inline constexpr std::string_view kKeysAreMoving = "keys are being co-located";
 /// The error of a command that can't run on moving keys.

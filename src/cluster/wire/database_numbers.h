@@ -17,9 +17,6 @@
 
 namespace torc {
 
-/// Older nodes can't read a ring that has swapped databases.
-inline constexpr uint16_t kBusVersionSwaps = 10;
-
 /// A permutation of all database numbers. It begins as the identity.
 class DatabaseNumbers {
   public:

@@ -15,9 +15,6 @@
 
 namespace torc {
 
-/// An older node takes a cursor with a position for the end of the scan.
-inline constexpr uint16_t kBusVersionScanPositions = 10;
-
 struct ScanCursor {
     static constexpr unsigned kPositionBits = 13;
     static constexpr uint64_t kPositions = uint64_t{1} << kPositionBits, kReplicaTags = uint64_t{1} << 15;

@@ -16,9 +16,6 @@
 
 namespace torc {
 
-/// Older nodes can't read a ring that has used linearizable keys, nor these terms.
-inline constexpr uint16_t kBusVersionLinearizable = 9;
-
 struct AdmissionTerms {
     bool has_own_keys = false;  // written outside the cluster that it asks to join
     bool has_linearizable_ring = false;

@@ -7,7 +7,7 @@
 
 #include "base/io/log.h"
 #include "cluster/ring/level_steps.h"
-#include "cluster/wire/bus_hello.h"
+#include "cluster/wire/bus_features.h"
 #include "control/levels/admission_terms.h"
 
 namespace torc {
@@ -35,9 +35,9 @@ RingStep level_step(RingStep::Kind kind, const RingState& ring) {
 }
 
 uint16_t bus_version_for(LevelChange::Kind kind) {
-    if (kind == LevelChange::Kind::swap_databases) return kBusVersionSwaps;
-    if (kind == LevelChange::Kind::colocate) return kBusVersionColocation;
-    return kind == LevelChange::Kind::set_factor ? kBusVersionFactorMoves : kBusVersionLinearizable;
+    if (kind == LevelChange::Kind::swap_databases) return bus_since::kSwaps;
+    if (kind == LevelChange::Kind::colocate) return bus_since::kColocation;
+    return kind == LevelChange::Kind::set_factor ? bus_since::kFactorMoves : bus_since::kLinearizable;
 }
 
 /// Asking for the present replication factor aborts a change of it. That needs only a majority.

@@ -75,18 +75,14 @@ BackingView make_backing_view(const Topology& topology, const ClusterCore& clust
 
 // ---- on or off
 
-bool Backing::has_older_member(const RingState& ring) const {
-    return std::ranges::any_of(
-        ring.members, [this](NodeId id) { return links_.was_older_than(id, kSince); }, &RingMember::id);
-}
-
 /// All shards have the same number of replicas in one datacenter.
 bool Backing::should_be_on(const RingTable& ring, int64_t now_ms) const {
     const auto is_local_replica = [&](const RingMember& member) {
         return member.datacenter == cluster_.datacenter && ring.owns(member.id, 0);
     };
     return std::ranges::count_if(ring.state().members, is_local_replica) >= 3 &&
-           !has_only_linearizable_cells(ring) && now_ms >= off_until_ms_ && !has_older_member(ring.state());
+           !has_only_linearizable_cells(ring) && now_ms >= off_until_ms_ &&
+           links_.versions().lowest_known(ring.state()) >= bus_since::kBacking;
 }
 
 bool Backing::choose_mode(const RingTable& ring, int64_t now_ms) {
@@ -115,7 +111,8 @@ bool Backing::must_wait_to_promise(int64_t now_ms) const {
 
 void Backing::tell_members(const RingState& ring, std::string_view message) {
     for (const RingMember& member : ring.members)
-        if (links_.version(member.id) >= kSince) outgoing_.push_back({member.id, std::string(message)});
+        if (links_.version(member.id) >= bus_since::kBacking)
+            outgoing_.push_back({member.id, std::string(message)});
 }
 
 void Backing::on_message(NodeId from, std::string_view payload, int64_t now_ms) {
@@ -143,7 +140,7 @@ void Backing::advance(int64_t now_ms) {
         constexpr int64_t kTickJitterMs = 10;
         next_request_ms_ = now_ms + kRequestEveryMs - kTickJitterMs;
         view_.epoch = topology->ring->epoch();
-        if (has_older_member(topology->ring->state()))
+        if (links_.versions().lowest_known(topology->ring->state()) < bus_since::kBacking)
             tell_members(topology->ring->state(), encode_backing(BackingFrame::older_member));
         watch_splits(*topology, now_ms);
     }
@@ -217,7 +214,7 @@ void Backing::ask(const ShardSet& shards, bool is_due, int64_t now_ms) {
             cluster_.backers.request(id, shards & (node.present | node.next), is_due, now_ms);
         if (request && id == cluster_.self)
             cluster_.promises.on_request(id, *request);
-        else if (request && links_.version(id) >= kSince)
+        else if (request && links_.version(id) >= bus_since::kBacking)
             outgoing_.push_back({id, encode_backing(*request)});
     }
 }

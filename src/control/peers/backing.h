@@ -18,8 +18,6 @@ namespace torc {
 
 class Backing {
   public:
-    static constexpr uint16_t kSince = 11;  // bus version
-
     Backing(ClusterCore& cluster, const ControlLinks& links, int64_t started_ms)
         : cluster_(cluster),
           links_(links),
@@ -53,7 +51,6 @@ class Backing {
         bool operator==(const Inputs&) const = default;
     };
 
-    bool has_older_member(const RingState& ring) const;
     bool should_be_on(const RingTable& ring, int64_t now_ms) const;
     void tell_members(const RingState& ring, std::string_view message);
     void watch_splits(const Topology& topology, int64_t now_ms);

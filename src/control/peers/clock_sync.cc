@@ -27,22 +27,19 @@ constexpr int64_t kMaxLogHoldMs = 10'000;
 constexpr int64_t kMaxAheadForUs = 10'000'000;
 constexpr int64_t kMaxClockUs = int64_t{1} << 58;  // keeps sums from overflowing
 
+static_assert(NodeClock::kDeadlineTimeSince == bus_since::kDeadlineTime);
+
 }  // namespace
 
-ClockSync::ClockSync(NodeClock& clock, NodeId self)
+ClockSync::ClockSync(NodeClock& clock, NodeId self, const ControlLinks& links)
     : clock_(clock),
       self_(self),
+      links_(links),
       estimates_us_{{self, clock.offset_us()}},
       last_tick_us_(clock.monotonic_us()) {}
 
-void ClockSync::on_link_up(NodeId peer, uint16_t bus_version) {
-    versions_[peer] = bus_version;
-    if (bus_version >= kSinceBusVersion) send(peer, false, clock_.monotonic_us());
-}
-
-uint16_t ClockSync::version_of(NodeId peer) const {
-    const auto found = versions_.find(peer);
-    return found == versions_.end() ? 0 : found->second;
+void ClockSync::on_link_up(NodeId peer) {
+    if (version_of(peer) >= bus_since::kClusterTime) send(peer, false, clock_.monotonic_us());
 }
 
 void ClockSync::send(NodeId to, bool is_reply, int64_t asked_us) {
@@ -51,7 +48,7 @@ void ClockSync::send(NodeId to, bool is_reply, int64_t asked_us) {
     message.u8(is_set() ? 1 : 0);
     message.i64(asked_us);
     message.i64(clock_.monotonic_us() + (is_set() ? clock_.offset_us() : estimates_us_.at(self_)));
-    if (version_of(to) >= NodeClock::kDeadlineTimeSince) message.i64(clock_.deadline_time_us());
+    if (version_of(to) >= bus_since::kDeadlineTime) message.i64(clock_.deadline_time_us());
     outgoing_.push_back({to, message.take()});
 }
 
@@ -138,19 +135,19 @@ void ClockSync::on_tick(const RingState& ring, const Membership& membership, Mem
 }
 
 bool ClockSync::has_older_member(const RingState& ring) const {
-    return std::ranges::any_of(versions_, [&](const auto& peer) {
-        return peer.second < kSinceBusVersion && ring.member(peer.first) != nullptr;
+    return std::ranges::any_of(links_.all(), [&](const auto& peer) {
+        return version_of(peer.first) < bus_since::kClusterTime && ring.member(peer.first) != nullptr;
     });
 }
 
 void ClockSync::ask_next_peers() {
     const int64_t now_us = clock_.monotonic_us();
     next_ask_us_ = now_us + kAskTimeEveryUs;
-    for (size_t n = 0; n < std::min(kPeersAskedForTime, versions_.size()); ++n) {
-        auto next = versions_.upper_bound(last_asked_);
-        if (next == versions_.end()) next = versions_.begin();
+    for (size_t n = 0; n < std::min(kPeersAskedForTime, links_.all().size()); ++n) {
+        auto next = links_.all().upper_bound(last_asked_);
+        if (next == links_.all().end()) next = links_.all().begin();
         last_asked_ = next->first;
-        if (next->second >= kSinceBusVersion) send(next->first, false, now_us);
+        if (version_of(next->first) >= bus_since::kClusterTime) send(next->first, false, now_us);
     }
 }
 

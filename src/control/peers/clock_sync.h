@@ -26,20 +26,18 @@
 #include "cluster/gossip/membership.h"
 #include "cluster/ring/ring.h"
 #include "cluster/wire/node_id.h"
+#include "control/peers/control_links.h"
 
 namespace torc {
 
 class ClockSync {
   public:
-    static constexpr uint16_t kSinceBusVersion = 10;
-
     /// The clock's present time is this node's estimate.
-    ClockSync(NodeClock& clock, NodeId self);
+    ClockSync(NodeClock& clock, NodeId self, const ControlLinks& links);
 
     /// The resulting message must precede all gossip on the link, so that no node acts before it has the
     /// time.
-    void on_link_up(NodeId peer, uint16_t bus_version);
-    void on_peer_lost(NodeId peer) { versions_.erase(peer); }
+    void on_link_up(NodeId peer);
     /// A malformed message is ignored.
     void on_message(const RingState& ring, NodeId from, std::string_view payload);
     /// Every 25 ms. `at` is the time that the membership was last given, to which its offsets refer.
@@ -59,7 +57,9 @@ class ClockSync {
     }
 
   private:
-    uint16_t version_of(NodeId peer) const;
+    uint16_t version_of(NodeId peer) const {
+        return links_.has(peer) ? links_.versions().last_or(peer, 0) : 0;
+    }
     void send(NodeId to, bool is_reply, int64_t asked_us);
     void ask_next_peers();
     bool has_older_member(const RingState& ring) const;
@@ -75,9 +75,9 @@ class ClockSync {
 
     NodeClock& clock_;
     const NodeId self_;
+    const ControlLinks& links_;
     std::atomic<bool> is_set_{false};
     uint64_t cluster_id_ = 0;
-    std::map<NodeId, uint16_t> versions_;     // of the linked peers
     std::map<NodeId, int64_t> estimates_us_;  // offsets, with this node's own
     std::optional<int64_t> reference_us_;
     NodeId last_asked_ = 0;

@@ -11,8 +11,6 @@
 namespace torc {
 namespace {
 
-constexpr uint16_t kClusterClientPortSince = 10;  // bus version
-
 void announce_port(BusLink& link, ControlFrame kind, uint16_t port) {
     if (port == 0) return;
     WireWriter frame;
@@ -55,9 +53,9 @@ void ControlLinks::on_link_up(BusLink& link, int64_t wall_ms) {
     if (peer.any() == nullptr) ports_.erase(link.peer());  // it may have restarted without the port
     (link.dialled() ? peer.dialled : peer.accepted) = &link;
     (link.dialled() ? peer.dialled_ms : peer.accepted_ms) = wall_ms;
-    last_versions_[link.peer()] = link.version();
+    versions_.note(link.peer(), link.version());
     announce_port(link, ControlFrame::sentinel_port, own_ports_.sentinel);
-    if (link.version() >= kClusterClientPortSince)
+    if (link.version() >= bus_since::kClusterClientPort)
         announce_port(link, ControlFrame::cluster_client_port, own_ports_.cluster_clients);
 }
 
@@ -78,13 +76,9 @@ void ControlLinks::on_port(NodeId from, ControlFrame kind, std::string_view payl
     (kind == ControlFrame::sentinel_port ? ports_[from].sentinel : ports_[from].cluster_clients) = port;
 }
 
-bool ControlLinks::all_speak(uint16_t version, const RingState& ring, NodeId self) const {
-    const auto speaks = [&](NodeId node) {
-        const auto last = last_versions_.find(node);
-        return node == self || (last != last_versions_.end() && last->second >= version);
-    };
-    return std::ranges::all_of(ring.members, speaks, &RingMember::id) &&
-           std::ranges::all_of(links_, [&](const auto& linked) { return speaks(linked.first); });
+bool ControlLinks::all_speak(uint16_t feature, const RingState& ring, NodeId self) const {
+    const auto lacks_it = [&](const auto& linked) { return versions_.lacks(linked.first, feature); };
+    return versions_.all_have(feature, ring, self) && std::ranges::none_of(links_, lacks_it);
 }
 
 void ControlLinks::send(NodeId to, ControlFrame kind, std::string_view payload) {

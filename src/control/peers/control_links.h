@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "bus/bus.h"
+#include "bus/peer_versions.h"
 #include "cluster/gossip/membership.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
@@ -75,14 +76,9 @@ class ControlLinks {
     bool has(NodeId peer) const { return links_.contains(peer); }
     /// Returns the bus version, or 0 without a link.
     uint16_t version(NodeId peer) const { return has(peer) ? links_.at(peer).any()->version() : 0; }
-    /// True if all linked peers and all other members of the ring have at least this bus version. A member
-    /// that is down counts with the version of its last link, and as older if it has had none.
-    bool all_speak(uint16_t version, const RingState& ring, NodeId self) const;
-    /// True if the peer's last link had a lower bus version. False if it has had none.
-    bool was_older_than(NodeId peer, uint16_t version) const {
-        const auto last = last_versions_.find(peer);
-        return last != last_versions_.end() && last->second < version;
-    }
+    /// As PeerVersions::all_have(), but linked peers outside the ring need the feature too.
+    bool all_speak(uint16_t feature, const RingState& ring, NodeId self) const;
+    const PeerVersions& versions() const { return versions_; }
     Ports ports(NodeId peer) const { return ports_.contains(peer) ? ports_.at(peer) : Ports(); }
 
   private:
@@ -93,7 +89,7 @@ class ControlLinks {
     std::map<NodeId, Endpoint> kept_;
     // These outlast the peers' links.
     std::map<NodeId, Ports> ports_;
-    std::map<NodeId, uint16_t> last_versions_;
+    PeerVersions versions_;
 };
 
 /// Chooses the address that a node announces when `cluster-announce-ip` is not set.

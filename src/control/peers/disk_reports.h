@@ -19,8 +19,6 @@ namespace torc {
 
 class DiskReports {
   public:
-    static constexpr uint16_t kSince = 10;  // the bus version
-
     /// Returns the message for all peers, if one is due.
     std::optional<std::string> on_tick(DiskState own, int64_t now_ms);
     /// `actor` names the sender's present run. Ignores a malformed message.

@@ -89,15 +89,15 @@ void StepDown::send_notices(int64_t now_ms) {
     const std::shared_ptr<const Topology> topology = cluster_.topology();
     const uint8_t kind = is_announcing() ? kStopAnnounced : kStepDownNotice;
     for (const Peer& peer : topology->peers)
-        if (link_version_(peer.id) >= kSince) send(peer.id, kind, cluster_.actor);
+        if (links_.version(peer.id) >= bus_since::kStepDown) send(peer.id, kind, cluster_.actor);
 }
 
 bool StepDown::have_peers_confirmed(int64_t now_ms) const {
     const std::shared_ptr<const Topology> topology = cluster_.topology();
     return std::ranges::all_of(topology->peers, [&](const Peer& peer) {
-        const uint16_t version = link_version_(peer.id);
+        const uint16_t version = links_.version(peer.id);
         if (version == 0 || !peer.usable()) return true;
-        if (version >= kSince) return confirmed_.contains(peer.id);
+        if (version >= bus_since::kStepDown) return confirmed_.contains(peer.id);
         return is_announcing() || now_ms - stepped_down_ms_ >= kOlderPeerMs;
     });
 }

@@ -26,19 +26,15 @@
 
 #include "cluster/gossip/membership.h"
 #include "control/levels/level_host.h"
+#include "control/peers/control_links.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
 namespace torc {
 
 class StepDown {
   public:
-    /// Peers confirm a notice from this version of the bus protocol on.
-    static constexpr uint16_t kSince = 9;
-    /// The bus version of the control link to a peer; 0 without a link.
-    using LinkVersion = std::function<uint16_t(NodeId peer)>;
-
-    StepDown(ClusterCore& cluster, const LevelHost& levels, LinkVersion link_version)
-        : cluster_(cluster), levels_(levels), link_version_(std::move(link_version)) {}
+    StepDown(ClusterCore& cluster, const LevelHost& levels, const ControlLinks& links)
+        : cluster_(cluster), levels_(levels), links_(links) {}
 
     /// Begins the handover. `stop` is called once nothing is in flight, or at the timeout. Further calls are
     /// ignored.
@@ -77,7 +73,7 @@ class StepDown {
 
     ClusterCore& cluster_;
     const LevelHost& levels_;
-    const LinkVersion link_version_;
+    const ControlLinks& links_;
 
     // ---- this node's handover
     HandoverStage stage_ = HandoverStage::none;

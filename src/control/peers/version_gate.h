@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/ring/ring.h"
+#include "bus/peer_versions.h"
 #include "control/peers/background_file.h"
 
 namespace torc {
@@ -23,14 +23,14 @@ namespace torc {
 class VersionGate {
   public:
     /// Reads the file. A missing or damaged one means that the members must be heard again.
-    VersionGate(Disk& disk, std::string directory, NodeId self);
+    VersionGate(Disk& disk, std::string directory, NodeId self, const PeerVersions& versions);
 
-    void on_link_up(NodeId peer, uint16_t bus_version);
+    void on_link_up(NodeId peer) { told_.erase(peer); }
     /// Takes a peer's announcement().
     void on_announcement(NodeId peer, std::string_view message);
 
-    /// Returns the version, or 0 if it is unknown or below kBusVersionDatabases. A node without a ring stores
-    /// nothing, so it gets its own.
+    /// Returns the version, or 0 if it is unknown or below bus_since::kDatabases. A node without a ring
+    /// stores nothing, so it gets its own.
     uint16_t decide(const RingState& ring);
     /// The peers that must be sent the announcement: each once per link and decision. A peer that is about to
     /// join is told too, so that it never refuses a database between adopting the ring and meeting all
@@ -44,8 +44,8 @@ class VersionGate {
   private:
     BackgroundFile file_;
     const NodeId self_;
+    const PeerVersions& versions_;
     uint16_t common_ = 0;
-    std::map<NodeId, uint16_t> versions_;  // of each peer's latest link
     std::map<NodeId, uint16_t> announced_;
     std::set<NodeId> told_;
 };

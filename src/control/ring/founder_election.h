@@ -26,8 +26,6 @@ namespace torc {
 
 class FounderElection {
   public:
-    static constexpr uint16_t kSinceBusVersion = 10;
-
     struct Peers {
         std::set<NodeId> up;      // those that take part in elections
         bool are_enough = false;  // for the seeds. A forced attempt waits for that only briefly

@@ -17,8 +17,6 @@ namespace torc {
 
 class HandoffTracker {
   public:
-    static constexpr uint16_t kSince = 10;  // the bus version
-
     /// Returns the message that tells all peers in which shards this node has keys to hand off.
     static std::string report(const RingTable& ring, const ShardSet& unfinished);
 

@@ -249,12 +249,12 @@ void RingDriver::set_coordinators(Coordinators coordinators) {
     RingStep step;
     step.kind = RingStep::Kind::set_coordination;
     step.coordinators = coordinators;
-    if (const Member* const old = state_.member_older_than(kBusVersionOneCoordinator);
+    if (const Member* const old = state_.member_older_than(bus_since::kOneCoordinator);
         old != nullptr && coordinators == Coordinators::one) {
         return state_.keeper.note(fmt::format("node {} has to be upgraded before one node can coordinate",
                                               node_name(old->facts.id)));
     }
-    if (coordinators == Coordinators::all && state_.member_older_than(kBusVersionSpares) != nullptr) {
+    if (coordinators == Coordinators::all && state_.member_older_than(bus_since::kSpares) != nullptr) {
         step.coordinators = Coordinators::automatic;
         state_.keeper.note(
             "An older node can't store the choice of ALL: repeat it when all nodes are upgraded");
@@ -278,7 +278,7 @@ void RingDriver::request_switch_for_sentinel() {
         return;
     const auto can_switch = [&](const RingMember& member) {
         return member.id == cluster_.self ||
-               (state_.is_alive(member.id) && state_.links.version(member.id) >= kBusVersionSpares);
+               (state_.is_alive(member.id) && state_.links.version(member.id) >= bus_since::kSpares);
     };
     if (std::ranges::all_of(ring.members, can_switch))
         cluster_.switch_request.make_because("Clients of the sentinel-port expect one primary");
@@ -289,7 +289,7 @@ void RingDriver::switch_if_wanted() {
     if (state_.keeper.is_busy() || cluster_.topology()->ring->has_levels()) return;
     const std::string reason = cluster_.switch_request.take();
     if (reason.empty() || !state_.ring().may_switch() ||
-        state_.member_older_than(kBusVersionSpares) != nullptr)
+        state_.member_older_than(bus_since::kSpares) != nullptr)
         return;
     log_notice("{} (cluster-coordinators auto)", reason);
     RingStep step;

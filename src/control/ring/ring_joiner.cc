@@ -22,7 +22,6 @@ constexpr int64_t kRefusalLastsMs = 5000;
 constexpr uint64_t kSeeksBeforeWarning = 10, kSeeksPerWarning = 120;
 constexpr int64_t kMeetMs = 30'000, kMeetAgainMs = 1000;
 constexpr size_t kMaxMeetings = 256;
-constexpr uint16_t kBusVersionSuccession = 10;
 /// For this long, an empty founder's new keys are taken for writes that were meant for its former cluster.
 constexpr int64_t kRecallWithKeysMs = 30'000;
 /// A recalled founder gets this long to learn and save the members' addresses, so that it doesn't found
@@ -43,7 +42,7 @@ bool keys_can_merge(const AdmissionTerms& comer, const AdmissionTerms& cluster) 
 
 /// Why swapped databases keep a node out of the ring; empty if they don't.
 std::string obstacle_of_swaps(const AdmissionTerms& terms, uint16_t bus_version, const RingState& ring) {
-    if (ring.has_used_swaps() && bus_version < kBusVersionSwaps)
+    if (ring.has_used_swaps() && bus_version < bus_since::kSwaps)
         return "it runs a release that doesn't support SWAPDB";
     if (!terms.has_own_keys || terms.databases == ring.databases) return {};
     return "SWAPDB has numbered the cluster's databases differently from those of its own keys. Start it "
@@ -52,7 +51,7 @@ std::string obstacle_of_swaps(const AdmissionTerms& terms, uint16_t bus_version,
 
 /// Why co-location keeps a node out of the ring; empty if it doesn't.
 std::string obstacle_of_colocation(const AdmissionTerms& terms, uint16_t bus_version, const RingState& ring) {
-    if (ring.has_used_colocation() && bus_version < kBusVersionColocation)
+    if (ring.has_used_colocation() && bus_version < bus_since::kColocation)
         return "it runs a release that doesn't support co-location";
     if (!terms.has_own_keys || (!terms.has_colocated_keys && !ring.colocation.has_rules())) return {};
     return "co-location rules would hide some of its own keys. Start it with an empty directory and import "
@@ -146,7 +145,7 @@ FounderElection::Peers RingJoiner::election_peers() const {
         const Member* const member = state_.membership.find(id);
         if (member != nullptr && member->liveness >= Liveness::down) continue;
         ++linked;
-        if (state_.links.version(id) >= FounderElection::kSinceBusVersion) peers.up.insert(id);
+        if (state_.links.version(id) >= bus_since::kFounding) peers.up.insert(id);
     }
     // The majority matters for two nodes that list only each other.
     const size_t seeds = state_.settings.seeds.size(),
@@ -180,7 +179,7 @@ void RingJoiner::send_request(NodeId to, RequestKind kind, NodeId node) {
     writer.u64(state_.ring().cluster_id);
     writer.u64(state_.ring().epoch);
     writer.u64(state_.ring().members.size());
-    if (state_.links.version(to) >= kBusVersionLinearizable) write_admission_terms(writer, terms_for(to));
+    if (state_.links.version(to) >= bus_since::kLinearizable) write_admission_terms(writer, terms_for(to));
     state_.links.send(to, ControlFrame::request, writer.bytes());
 }
 
@@ -234,7 +233,7 @@ void RingJoiner::on_meet_request(NodeId from, uint64_t their_cluster, uint64_t t
     // When two lone nodes meet, one gives its ring up, even if both were told to meet at once. A ring with
     // linearizable keys stays if it can; a peer of an older release goes by the ids alone.
     const bool goes_by_id = ours.has_linearizable_ring == theirs.has_linearizable_ring ||
-                            state_.links.version(from) < kBusVersionLinearizable;
+                            state_.links.version(from) < bus_since::kLinearizable;
     const bool is_our_turn = goes_by_id ? cluster_.self > from : theirs.has_linearizable_ring;
     if (we_can_go && (!they_can_come || is_our_turn)) {
         leave_ring_for(from, their_cluster);
@@ -299,7 +298,7 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms, boo
 std::string RingJoiner::obstacle_to_admission(NodeId joiner, const AdmissionTerms& terms) const {
     const RingState& ring = state_.ring();
     const uint16_t version = state_.links.version(joiner);
-    if (version < kBusVersionLinearizable && ring.has_used_levels())
+    if (version < bus_since::kLinearizable && ring.has_used_levels())
         return "it runs a release that doesn't support linearizable keys";
     std::string obstacle = obstacle_to_joining(terms, ring.linearizable);
     if (obstacle.empty()) obstacle = obstacle_of_swaps(terms, version, ring);
@@ -320,8 +319,8 @@ void RingJoiner::propose_admission(RingStep step) {
         log_notice(
             "Set cluster-seeds on this node too, or it founds another cluster if it loses its directory");
     step.of_epoch = ring.epoch;
-    step.may_be_spare = state_.links.version(joiner) >= kBusVersionSpares &&
-                        state_.member_older_than(kBusVersionSpares) == nullptr;
+    step.may_be_spare = state_.links.version(joiner) >= bus_since::kSpares &&
+                        state_.member_older_than(bus_since::kSpares) == nullptr;
     state_.keeper.propose(step);
     const std::string place =
         step.kind == RingStep::Kind::replace ? " as a replacement for " + node_name(step.node) : "";
@@ -393,7 +392,7 @@ void RingJoiner::seek_ring() {
         return;
     }
     std::ranges::stable_partition(
-        asked, [this](NodeId id) { return state_.links.version(id) >= kBusVersionSuccession; });
+        asked, [this](NodeId id) { return state_.links.version(id) >= bus_since::kSuccession; });
     // One after the other, so that they don't propose against each other; and not the same one for ever,
     // which may be outside the ring itself: drained, or removed.
     NodeId to = asked[seeks_++ / kSeeksOfOne % asked.size()];
@@ -408,13 +407,13 @@ void RingJoiner::ask_to_join(NodeId to) {
     const auto is_predecessor = [this](const Member* member) {
         return have_same_address(member->facts, state_.membership.self());
     };
-    if (state_.settings.replaces == 0 && state_.links.version(to) < kBusVersionSuccession &&
+    if (state_.settings.replaces == 0 && state_.links.version(to) < bus_since::kSuccession &&
         seeks_ < kSeeksOfOne / 2 && std::ranges::any_of(state_.membership.members(), is_predecessor))
         return;
     const RequestKind kind = state_.settings.replaces != 0 ? RequestKind::replace : RequestKind::join;
     const bool started_empty =
         state_.settings.comes_back ||
-        (recall_with_keys_until_ms_ != 0 && state_.links.version(to) >= kBusVersionSuccession);
+        (recall_with_keys_until_ms_ != 0 && state_.links.version(to) >= bus_since::kSuccession);
     send_request(to, started_empty ? RequestKind::come_back : kind, state_.settings.replaces);
 }
 
@@ -438,7 +437,8 @@ void RingJoiner::recall_founders() {
     const RingState& ring = state_.ring();
     if (ring.member(cluster_.self) == nullptr) return;
     for (const auto& [peer, links] : state_.links.all()) {
-        if (links.dialled == nullptr || links.dialled->version() < kBusVersionSuccession || shares_ring(peer))
+        if (links.dialled == nullptr || links.dialled->version() < bus_since::kSuccession ||
+            shares_ring(peer))
             continue;
         for (const RingMember& member : ring.members) {
             const Member* const known = state_.membership.find(member.id);

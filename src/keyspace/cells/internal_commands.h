@@ -56,7 +56,6 @@ std::optional<ShardId> flushed_shard(std::string_view argument);
 /// torc.shards set command ...: a prefix that makes KEYS, DBSIZE or RANDOMKEY cover exactly these shards
 /// (shard_set_bytes()).
 inline constexpr std::string_view kForShards = "torc.shards";
-inline constexpr uint16_t kBusVersionForShards = 10;
 /// expire key [key ...]: removes those whose time has passed. Reply: nothing.
 extern const CommandSpec kExpireCommand;
 /// evict key mark: removes it for want of memory, unless it has changed since (CellKeyspace::evict). Reply:

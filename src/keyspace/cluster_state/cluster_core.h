@@ -179,7 +179,7 @@ class ClusterCore {
     unsigned databases = 1;
     /// May clients use databases other than 0 (control/peers/version_gate.h)?
     std::atomic<bool> databases_enabled{false};
-    /// Every member is known to speak kBusVersionOrigins, so cells may have all the forms that it lists.
+    /// Every member is known to have bus_since::kOrigins, so cells may have all the forms that it lists.
     std::atomic<bool> members_read_origins{false};
     /// Every node understands a SCAN cursor with a position (cluster/wire/scan_cursor.h).
     std::atomic<bool> scans_within_slots{false};

@@ -20,7 +20,6 @@ namespace torc {
 
 class ScriptKills {
   public:
-    static constexpr uint16_t kSince = 10;  // the bus version
     /// A request is forgotten this long after it was sent.
     static constexpr int64_t kLifetimeMs = 10'000;
 

@@ -11,7 +11,7 @@ constexpr size_t kMaxQueuedForEvents = size_t{32} << 20;
 }  // namespace
 
 void EventRelay::subscribe(PeerLink& link) {
-    if (link.version() >= EventsMessage::kSince)
+    if (link.version() >= bus_since::kEvents)
         append_message(links_.frame_of(link), EventsMessage{sent_kinds_});
 }
 
@@ -40,7 +40,7 @@ void EventRelay::relay(std::span<const KeyEvent> events) {
     for (const auto& [peer, subscription] : notifier_.subscriptions()) {
         PeerLink* const link = links_.dialled(peer);
         if (link == nullptr || link->socket->backlog_bytes() >= kMaxQueuedForEvents) continue;
-        const bool marks_events = link->version() >= PublishMessage::kEventsSince;
+        const bool marks_events = link->version() >= bus_since::kMarkedEvents;
         const Notifier::Send send = [&](std::string_view channel, std::string_view message) {
             append_message(links_.frame_of(*link), PublishMessage{false, channel, message, marks_events});
         };

@@ -25,7 +25,7 @@ void Fencing::announce_own_fence(PeerLink& link) {
 }
 
 void Fencing::announce(PeerLink& link, NodeId node, uint64_t incarnation) {
-    if (incarnation != 0 && link.version() >= DoubtMessage::kSince)
+    if (incarnation != 0 && link.version() >= bus_since::kFencing)
         append_message(links_.frame_of(link), DoubtMessage{node, incarnation});
 }
 
@@ -45,7 +45,7 @@ bool Fencing::is_fenced(PeerLink& link) const {
         standing.topology_version = topology.version;
         const Peer* const peer = topology.peer(link.peer);
         const uint64_t down_in = cluster_.doubted.doubted_in(link.peer);
-        standing.is_fenced = link.version() >= DoubtMessage::kSince && peer != nullptr && down_in != 0 &&
+        standing.is_fenced = link.version() >= bus_since::kFencing && peer != nullptr && down_in != 0 &&
                              down_in >= peer->incarnation;
     }
     return standing.is_fenced;

@@ -21,8 +21,7 @@ using WrittenEvent = WrittenMessage::Event;
 }  // namespace
 
 void InvalidationRelay::subscribe(PeerLink& link) {
-    if (link.version() >= TrackingMessage::kSince)
-        append_message(links_.frame_of(link), TrackingMessage{true});
+    if (link.version() >= bus_since::kTracking) append_message(links_.frame_of(link), TrackingMessage{true});
 }
 
 void InvalidationRelay::subscribe_everywhere() {
@@ -45,7 +44,7 @@ void InvalidationRelay::on_link_down(NodeId peer) {
 
 /// A subscription only ends by lapsing. A message that ended it could overtake another worker's new one.
 void InvalidationRelay::on_timer(int64_t wall_ms) {
-    cluster_.changed_keys.on_tick(wall_ms, links_.peer_older_than(WrittenMessage::kSince) != nullptr);
+    cluster_.changed_keys.on_tick(wall_ms, links_.peer_older_than(bus_since::kWritten) != nullptr);
     maintain_merge_filter();
     if (clock_.now_ms() - renewed_ms_ < kRenewTrackingMs) return;
     renewed_ms_ = clock_.now_ms();
@@ -109,7 +108,7 @@ void InvalidationRelay::report_merges() {
 void InvalidationRelay::send_time() {
     for (const NodeId peer : cluster_.tracking_peers.to_tell()) {
         PeerLink* const link = links_.dialled(peer);
-        if (link != nullptr && link->version() >= WrittenMessage::kSince &&
+        if (link != nullptr && link->version() >= bus_since::kWritten &&
             link->socket->backlog_bytes() < kMaxQueuedForInvalidations)
             append_message(links_.frame_of(*link), WrittenMessage{WrittenEvent::merge, exact_now_ns()});
     }
@@ -182,13 +181,13 @@ void InvalidationRelay::send(const WrittenMessage& message, uint64_t came_by) {
     PeerLink* const back = links_.find(came_by);
     for (const NodeId peer : cluster_.tracking_peers.to_tell()) {
         const bool has_sent_it =
-            back != nullptr && back->peer == peer && back->version() >= WrittenMessage::kSince;
+            back != nullptr && back->peer == peer && back->version() >= bus_since::kWritten;
         PeerLink* const link = has_sent_it ? back : links_.dialled(peer);
         if (link == nullptr || link->socket->backlog_bytes() >= kMaxQueuedForInvalidations ||
             bytes >= kMaxInvalidationBytes)
             cluster_.tracking_peers.missed(peer);
         else if (has_sent_it ||
-                 (message.event == WrittenEvent::merge && link->version() >= WrittenMessage::kSince))
+                 (message.event == WrittenEvent::merge && link->version() >= bus_since::kWritten))
             append_message(links_.frame_of(*link), message);
         else
             append_message(links_.frame_of(*link), ChangedMessage{message.keys});
@@ -205,7 +204,7 @@ bool InvalidationRelay::on_message(PeerLink& link, const BusFrameReader::Message
         const auto answer = decode_telling(message.body);
         if (!answer) return false;
         // No reply has waited for an older peer, so a client may have missed its writes.
-        const bool was_awaited = link.version() >= SubscribersMessage::kSince;
+        const bool was_awaited = link.version() >= bus_since::kSubscribers;
         if (!cluster_.tracking_peers.goes_on(link.peer, answer->since, clock_.now_ms(), was_awaited))
             tracking_.invalidate_all();
     } else if (message.kind == BusKind::written) {

@@ -69,7 +69,7 @@ std::optional<int64_t> LeaseHolder::held_since_ms(const ShardPlan& plan) const {
 bool LeaseHolder::may_hold() const {
     return live_.read_leases.load(std::memory_order_relaxed) &&
            plans_.topology().handover == HandoverStage::none && cluster_.disk == DiskState::healthy &&
-           links_.all_members_speak(LeaseRequest::kSince);
+           links_.all_members_speak(bus_since::kLeases);
 }
 
 bool LeaseHolder::renew() {
@@ -102,7 +102,7 @@ void LeaseHolder::give_up() {
 
 void LeaseHolder::send(const LeaseRequest& request) {
     for (const auto& [number, link] : links_.all())
-        if (!link->socket->dialled() && link->version() >= LeaseRequest::kSince)
+        if (!link->socket->dialled() && link->version() >= bus_since::kLeases)
             append_message(links_.frame_of(*link), request);
 }
 

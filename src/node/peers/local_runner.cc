@@ -182,7 +182,7 @@ void LocalRunner::pass_unblock(const ClientState& client, NodeId node) {
     const UnblockMessage message{client.id, how == Unblock::error};
     if (node == cluster_.self)
         end_replica_wait(0, message);
-    else if (links_.version_of(node) >= UnblockMessage::kSince)
+    else if (links_.version_of(node) >= bus_since::kUnblock)
         (void)links_.send(node, message);
 }
 

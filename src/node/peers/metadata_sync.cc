@@ -18,7 +18,7 @@ bool keeps_up(const PeerLink& link) {
 
 /// An older peer doesn't mark its events, so their channels have to tell.
 bool is_keyspace_event(const PeerLink& link, const PublishMessage& message) {
-    if (link.version() >= PublishMessage::kEventsSince || message.to_shard_channel) return message.is_event;
+    if (link.version() >= bus_since::kMarkedEvents || message.to_shard_channel) return message.is_event;
     return message.channel.starts_with("__key") || message.channel.starts_with("__subkey");
 }
 
@@ -29,26 +29,25 @@ void store_in_background(ReplicatedMap& map, WorkerHost& host) {
 }  // namespace
 
 template <class Message>
-void MetadataSync::broadcast(const Message& message) {
+void MetadataSync::broadcast(const Message& message, uint16_t feature) {
     for (const auto& [peer, link] : links_.all_dialled())
-        if (link->version() >= Message::kSince && keeps_up(*link))
-            append_message(links_.frame_of(*link), message);
+        if (link->version() >= feature && keeps_up(*link)) append_message(links_.frame_of(*link), message);
 }
 
 template <class Message>
-void MetadataSync::send_updates(ReplicatedMap& map, bool with_digest) {
+void MetadataSync::send_updates(ReplicatedMap& map, uint16_t feature, bool with_digest) {
     const std::string updates = map.take_updates(with_digest);
     if (with_digest || !updates.empty()) store_in_background(map, host_);
-    if (!updates.empty()) broadcast(Message{updates});
+    if (!updates.empty()) broadcast(Message{updates}, feature);
 }
 
 void MetadataSync::publish(const PublishMessage& message) {
-    broadcast(message);
+    broadcast(message, bus_since::kPublish);
 }
 
 void MetadataSync::send_changed_users() {
     const std::string all = tables_.users.all_if_changed(user_changes_sent_);
-    if (!all.empty()) broadcast(UsersMessage{all});
+    if (!all.empty()) broadcast(UsersMessage{all}, bus_since::kUsers);
 }
 
 void MetadataSync::send_changed_functions() {
@@ -56,15 +55,15 @@ void MetadataSync::send_changed_functions() {
     const uint64_t edits = tables_.functions.edits();
     if (std::exchange(function_edits_sent_, edits) == edits) return;
     const std::string all = tables_.functions.all_if_changed(function_changes_sent_);
-    if (!all.empty()) broadcast(FunctionsMessage{all});
+    if (!all.empty()) broadcast(FunctionsMessage{all}, bus_since::kFunctions);
 }
 
 void MetadataSync::on_timer() {
     const bool with_digest = clock_.now_ms() - digests_sent_ms_ >= kDigestIntervalMs;
     if (with_digest) digests_sent_ms_ = clock_.now_ms();
-    send_updates<UsersMessage>(tables_.users, with_digest);
+    send_updates<UsersMessage>(tables_.users, bus_since::kUsers, with_digest);
     load_functions();
-    send_updates<FunctionsMessage>(tables_.functions, with_digest);
+    send_updates<FunctionsMessage>(tables_.functions, bus_since::kFunctions, with_digest);
 }
 
 /// Loads the libraries that came from peers. While a function runs, this waits for the next tick.
@@ -75,8 +74,9 @@ void MetadataSync::load_functions() {
 }
 
 void MetadataSync::before_frames() {
-    if (tables_.users.take_urgent()) send_updates<UsersMessage>(tables_.users, false);
-    if (tables_.functions.take_urgent()) send_updates<FunctionsMessage>(tables_.functions, false);
+    if (tables_.users.take_urgent()) send_updates<UsersMessage>(tables_.users, bus_since::kUsers, false);
+    if (tables_.functions.take_urgent())
+        send_updates<FunctionsMessage>(tables_.functions, bus_since::kFunctions, false);
 }
 
 bool MetadataSync::on_message(PeerLink& link, const BusFrameReader::Message& message) {

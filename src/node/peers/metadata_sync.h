@@ -45,9 +45,9 @@ class MetadataSync {
 
   private:
     template <class Message>
-    void broadcast(const Message& message);
+    void broadcast(const Message& message, uint16_t feature);
     template <class Message>
-    void send_updates(ReplicatedMap& map, bool with_digest);
+    void send_updates(ReplicatedMap& map, uint16_t feature, bool with_digest);
     void load_functions();
 
     const Tables tables_;

@@ -29,7 +29,7 @@ PeerLink& PeerLinks::add(BusLink& socket) {
     link.number = next_number_++;
     link.peer = socket.peer();
     by_number_[link.number] = &link;
-    last_versions_[link.peer] = socket.version();
+    versions_.note(link.peer, socket.version());
     choose_size_limits();
     if (socket.dialled()) dialled_[link.peer] = &link;
     return link;
@@ -60,27 +60,13 @@ uint16_t PeerLinks::version_of(NodeId peer) const {
 }
 
 const Peer* PeerLinks::peer_older_than(uint16_t version) const {
-    for (const auto& [id, spoken] : last_versions_)
+    for (const auto& [id, spoken] : versions_.all())
         if (const Peer* const peer = spoken < version ? plans_.topology().peer(id) : nullptr) return peer;
     return nullptr;
 }
 
-bool PeerLinks::was_older_than(NodeId peer, uint16_t version) const {
-    const auto spoken = last_versions_.find(peer);
-    return spoken != last_versions_.end() && spoken->second < version;
-}
-
-bool PeerLinks::all_members_speak(uint16_t version) const {
-    return std::ranges::all_of(plans_.ring().state().members, [&](const RingMember& member) {
-        const auto spoken = last_versions_.find(member.id);
-        return member.id == cluster_.self || (spoken != last_versions_.end() && spoken->second >= version);
-    });
-}
-
 void PeerLinks::choose_size_limits() {
-    size_limits_ = kSizeLimits;
-    for (const auto& [id, spoken] : last_versions_)
-        if (spoken < kBusVersionPieces && plans_.ring().is_member(id)) size_limits_ = kOneFrameLimits;
+    size_limits_ = size_limits_of(versions_.lowest_known(plans_.ring().state()));
 }
 
 void PeerLinks::watch_transfers(int64_t now_ms) {
@@ -123,7 +109,7 @@ void PeerLinks::acknowledge(PeerLink& link, uint64_t op) {
         last.begin = frame.size();
         append_message(frame, AckMessage{op});
     }
-    last.end = link.version() >= AckMessage::kMoreSince ? frame.size() : 0;
+    last.end = frame.size();
     last.next_op = op + 1;
 }
 
@@ -132,11 +118,11 @@ void PeerLinks::begin_frame(PeerLink& link) {
     send_frame(link);
     const RingTable& ring = plans_.ring();
     BusFrameHead head{ring.state().cluster_id, ring.state().epoch};
-    if (link.version() >= FrameLsns::kSince) head.lsns = FrameLsns{};  // send_frame() fills them in
+    if (link.version() >= bus_since::kFrameLsns) head.lsns = FrameLsns{};  // send_frame() fills them in
     append_frame_head(link.frame, head);
     with_frames_.push_back(link.number);
     const ReapingRounds& rounds = *cluster_.rounds;
-    if (!rounds.in_use() || link.version() < RoundMessage::kSince) return;
+    if (!rounds.in_use() || link.version() < bus_since::kGcEpochs) return;
     // A node outside this ring may belong to a fork of it, where this ring's minimum GC epoch means nothing.
     const Round minimum = ring.is_member(link.peer) ? rounds.fence() : 0;
     append_message(link.frame, RoundMessage{rounds.reached(), minimum});

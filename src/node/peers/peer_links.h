@@ -20,6 +20,7 @@
 
 #include "bus/bus.h"
 #include "bus/bus_message.h"
+#include "bus/peer_versions.h"
 #include "bus/size_limits.h"
 #include "node/peers/lsn_sync.h"
 #include "node/peers/shard_plans.h"
@@ -86,10 +87,11 @@ class PeerLinks {
     uint16_t version_of(NodeId peer) const;
     /// A peer that spoke an older version than this when it was last connected, or null.
     const Peer* peer_older_than(uint16_t version) const;
-    /// False if the peer was never connected.
-    bool was_older_than(NodeId peer, uint16_t version) const;
-    /// True if every other member was connected, and spoke at least this version the last time.
-    bool all_members_speak(uint16_t version) const;
+    const PeerVersions& versions() const { return versions_; }
+    /// False if a member lacks the feature or was never connected.
+    bool all_members_speak(uint16_t feature) const {
+        return versions_.all_have(feature, plans_.ring().state(), cluster_.self);
+    }
     /// The lower limits apply while a member is known to run an older release. The reference stays valid.
     const SizeLimits& size_limits() const { return size_limits_; }
 
@@ -172,7 +174,7 @@ class PeerLinks {
     std::vector<LinkNumber> with_frames_;
     int64_t next_due_ms_ = INT64_MAX;
     std::map<NodeId, ActorId> wanted_;  // the peers that the dialer keeps links to; actor 0 while down
-    std::map<NodeId, uint16_t> last_versions_;
+    PeerVersions versions_;
     SizeLimits size_limits_ = kSizeLimits;
     LinkNumber next_number_ = 1;
 };

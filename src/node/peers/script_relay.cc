@@ -5,11 +5,11 @@
 namespace torc {
 
 void ScriptRelay::send(PeerLink& link, const ScriptMessage& message) {
-    if (link.version() >= ScriptMessage::kSince) append_message(links_.frame_of(link), message);
+    if (link.version() >= bus_since::kScripts) append_message(links_.frame_of(link), message);
 }
 
 bool ScriptRelay::share(const std::string& name, std::string_view source) {
-    if (!links_.all_members_speak(ScriptMessage::kSince)) return false;
+    if (!links_.all_members_speak(bus_since::kScripts)) return false;
     auto script = own_.find(name);
     if (script == own_.end()) {
         if (own_.size() == kMaxScripts || own_bytes_ + source.size() > kMaxBytes) return false;

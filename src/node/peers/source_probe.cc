@@ -5,7 +5,7 @@
 namespace torc {
 
 void SourceProbe::on_link_up(PeerLink& link) {
-    cluster_.sources.link_up(link.peer, link.socket, link.version() >= QuestionMessage::kSince,
+    cluster_.sources.link_up(link.peer, link.socket, link.version() >= bus_since::kLinkQuestions,
                              clock_.now_ms());
     ask(link, question());
 }
@@ -22,7 +22,7 @@ void SourceProbe::on_timer() {
 }
 
 void SourceProbe::ask(PeerLink& link, uint64_t question) {
-    if (link.version() >= QuestionMessage::kSince)
+    if (link.version() >= bus_since::kLinkQuestions)
         append_message(links_.frame_of(link), QuestionMessage{question});
 }
 

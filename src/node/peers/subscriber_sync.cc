@@ -82,7 +82,7 @@ void SubscriberSync::on_tracking(const ClientCore& client) {
 }
 
 void SubscriberSync::on_link_up(const PeerLink& link) {
-    if (link.version() < SubscribersMessage::kSince) return;
+    if (link.version() < bus_since::kSubscribers) return;
     Outgoing& to = outgoing_[link.number];
     to.peer = link.peer;
     to.must_replace = had_subscribers_;

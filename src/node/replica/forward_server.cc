@@ -51,9 +51,8 @@ BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& me
     settings.must_watch = message.watches;
     settings.relayed = message.relayed;
     settings.source = {link.number, message.op, link.peer, message.stamp};
-    settings.sender = {
-        link.number, message.session,
-        (message.op & ForwardSource::kRelayBit) != 0 && link.version() >= WrittenMessage::kSince};
+    settings.sender = {link.number, message.session,
+                       (message.op & ForwardSource::kRelayBit) != 0 && link.version() >= bus_since::kWritten};
     if (__builtin_expect(message.transaction, 0)) {
         settings.local = message.local && link.socket->is_loopback();
         settings.origin_user = message.user;

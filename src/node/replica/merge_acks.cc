@@ -16,7 +16,7 @@ namespace {
 
 /// The writes that a write has seen beyond its cells' version vectors. Nothing if the merge isn't checked.
 std::optional<std::string_view> seen_by(const PeerLink& link, const MergeMessage& message) {
-    if (message.reason != MergeReason::write || link.version() < MergeMessage::kRacesSince ||
+    if (message.reason != MergeReason::write || link.version() < bus_since::kRaces ||
         mutant("concurrent-write-acknowledged"))
         return std::nullopt;
     return message.seen || has_deltas(message.changes) ? message.seen : std::string_view();

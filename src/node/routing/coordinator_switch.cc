@@ -16,7 +16,7 @@ constexpr int64_t kSwitchTimeouts = 5;
 
 bool CoordinatorSwitch::may_switch() const {
     return peers_.plans.ring().may_switch() && peers_.cluster.switch_request.is_allowed() &&
-           peers_.links.peer_older_than(kBusVersionSpares) == nullptr;
+           peers_.links.peer_older_than(bus_since::kSpares) == nullptr;
 }
 
 std::string_view CoordinatorSwitch::remedy() const {

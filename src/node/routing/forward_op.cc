@@ -48,7 +48,7 @@ void ForwardOp::start() {
     message.watches = request_.watches;
     message.relayed = request_.relayed;
     message.local = request_.local;
-    if (request_.user && version >= ForwardMessage::kUserSince) message.user = *request_.user;
+    if (request_.user && version >= bus_since::kForwardedUser) message.user = *request_.user;
     message.packed = &request_.commands;
     if (request_.finishable) {
         const Peer* const peer = peers_.plans.topology().peer(target_);

@@ -189,9 +189,9 @@ void Forwarder::send_to_peer(ForwardedRequest&& request, NodeId target) {
         const uint16_t version = peers_.links.version_of(target);
         return version != 0 && version < needed;
     };
-    if (__builtin_expect(request.commands.db != 0, 0) && is_older_than(kBusVersionDatabases))
+    if (__builtin_expect(request.commands.db != 0, 0) && is_older_than(bus_since::kDatabases))
         return request.done(fmt::format("-{}\r\n", kDatabasesNotEnabled));
-    if (!request.transaction && request.commands.name() == kForShards && is_older_than(kBusVersionForShards))
+    if (!request.transaction && request.commands.name() == kForShards && is_older_than(bus_since::kForShards))
         request.commands = without_shard_prefix(request.commands);
     if (ClientCore* const client = request.client()) {
         std::vector<NodeId>& sessions = client->cluster.sessions_at;

@@ -158,7 +158,7 @@ bool KeylessRouter::takes_shards(NodeId owner) const {
     if (owner == peers_.cluster.self) return true;
     const Peer* const peer = peers_.plans.topology().peer(owner);
     return peer != nullptr && peer->liveness == Liveness::alive &&
-           peers_.links.version_of(owner) >= kBusVersionForShards;
+           peers_.links.version_of(owner) >= bus_since::kForShards;
 }
 
 /// This node assigns the shards. If each owner chose by its own view, a shard that is being handed over would

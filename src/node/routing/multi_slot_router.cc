@@ -74,8 +74,8 @@ Routed MultiSlotRouter::route_read(const RouteInput& in, std::span<const SlotUse
 /// A coordinator splits its part by slot where it can't serve it whole, and so must not pass it on whole.
 NodeId MultiSlotRouter::node_for_many_slots(const RouteInput& in, ShardId shard) {
     const NodeId coordinator = in.is_from_client() ? coordinator_of(peers_.plans.plan(shard)) : 0;
-    const bool can_split = coordinator == peers_.cluster.self ||
-                           peers_.links.version_of(coordinator) >= ForwardMessage::kManySlotsSince;
+    const bool can_split =
+        coordinator == peers_.cluster.self || peers_.links.version_of(coordinator) >= bus_since::kManySlots;
     return can_split ? coordinator : 0;
 }
 

@@ -55,7 +55,7 @@ struct ExecutorParts {
     bool are_available() const {
         if (peers.plans.ring().state().colocation.is_changing()) return true;
         return peers.plans.ring().has_transactions() && peers.cluster.switch_request.is_allowed() &&
-               peers.links.peer_older_than(kBusVersionTransactions) == nullptr;
+               peers.links.peer_older_than(bus_since::kTransactions) == nullptr;
     }
 
     /// False if so many replicas of the shard are known to be down that no step can succeed.

@@ -25,8 +25,6 @@
 
 namespace torc {
 
-inline constexpr uint16_t kBusVersionGroupEdits = 9;
-
 class GroupEdits final : public GroupJournal {
   public:
     void may_change(const StreamGroups& /*groups*/) override {}

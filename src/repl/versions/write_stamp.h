@@ -12,15 +12,10 @@
 
 namespace torc {
 
-/// The bus version from which a node reads origins (element_total.h), expiry atoms (field_expiry.h), the
-/// names of list elements (list_places.h), folded counters (cell_trim.h) and the logs of blind values
-/// (blind_values.h).
-inline constexpr uint16_t kBusVersionOrigins = 11;
-
 /// What a write does to an element that it changes. The values are those of an edit's bytes (cell_edit.h).
 enum class Intent : uint8_t {
     store,
-    increment_without_origin,  // while a member may be older than kBusVersionOrigins
+    increment_without_origin,  // while a member may be older than bus_since::kOrigins
     increment,
     set_expiry,
 };

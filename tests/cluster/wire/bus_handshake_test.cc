@@ -239,6 +239,21 @@ TEST(BusHandshake, VersionsWithoutOverlapAreToldToBoth) {
     EXPECT_TRUE(d.handshake.refused_by_peer());
 }
 
+TEST(BusHandshake, TheFirstReleaseIsTheOldestPeer) {
+    BusHello old = hello_of(kDialler, 1);
+    old.version_min = 1, old.version_max = 5;
+    End first(BusRole::dialler, old), welcoming(BusRole::acceptor, hello_of(kAcceptor, 2));
+    talk(first, welcoming);
+    ASSERT_EQ(welcoming.handshake.state(), State::done) << welcoming.handshake.failure();
+    EXPECT_EQ(first.handshake.version(), 5);
+
+    old.version_max = 4;
+    End older(BusRole::dialler, old), refusing(BusRole::acceptor, hello_of(kAcceptor, 2));
+    talk(older, refusing);
+    EXPECT_EQ(refusing.handshake.failure(), "no version of the bus protocol in common: ours are 5 to " +
+                                                std::to_string(kBusVersionMax) + ", the peer's 1 to 4");
+}
+
 TEST(BusHandshake, TheNodeThatWasDialledMustAnswer) {
     End d(BusRole::dialler, hello_of(kDialler, 1), "pass", 0x777), a = acceptor();
     talk(d, a);

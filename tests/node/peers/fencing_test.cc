@@ -58,7 +58,7 @@ TEST_F(Doubts, AnOlderDoubtAndAnOlderVersionChangeNothing) {
     feed(*link_of(kC, false), frame_of(DoubtMessage{kB, 4}));
     EXPECT_EQ(merge("v"), BusStatus::done);
     feed(*link_of(kC, false), frame_of(DoubtMessage{kB, 5}));
-    link(kB, false, 0, DoubtMessage::kSince - 1);
+    link(kB, false, 0, bus_since::kFencing - 1);
     EXPECT_EQ(merge("w"), BusStatus::done) << "it wouldn't know what to make of another answer";
 }
 

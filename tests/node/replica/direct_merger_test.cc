@@ -67,10 +67,6 @@ TEST_F(Direct, OneMessageAcknowledgesTheWritesOfOneTurn) {
     for (const Sent& sent : answers())
         runs.emplace_back(decode_ack(sent.body)->op, decode_ack(sent.body)->more);
     EXPECT_EQ(runs, (std::vector<std::pair<uint64_t, unsigned>>{{256, 2}, {260, 1}, {511, 0}, {512, 0}}));
-
-    link_of(kB, false)->speaks = AckMessage::kMoreSince - 1;
-    feed(*link_of(kB, false), frame);
-    EXPECT_THAT(answers(), SizeIs(7));
 }
 
 TEST_F(Direct, ADigestWaitsForTheValueThatItShows) {

@@ -113,7 +113,7 @@ TEST_F(RacingWrites, ADeltaThatIsHereAlreadyIsCheckedByWhatItHasSeen) {
 }
 
 TEST_F(RacingWrites, AnOlderVersionIsAcknowledgedAsItExpects) {
-    link(kC, false, 0, MergeMessage::kRacesSince - 1);
+    link(kC, false, 0, bus_since::kRaces - 1);
     EXPECT_EQ(write(kB, set({}, kActorB)), BusStatus::done);
     EXPECT_EQ(write(kC, set({}, kActorC)), BusStatus::done);
 }
@@ -316,7 +316,7 @@ TEST_F(RacingDeltas, KeepTheirSeenDotsWhileALinkIsDown) {
 }
 
 TEST_F(RacingDeltas, LackTheirSeenDotsOnlyForAnOlderReplica) {
-    link(kB, true, 0, MergeMessage::kRacesSince - 1);
+    link(kB, true, 0, bus_since::kRaces - 1);
     EXPECT_EQ((*client_)("LPOP " + key_), "");
     EXPECT_FALSE(gets_seen_dots(kB));
     EXPECT_TRUE(gets_seen_dots(kC));

@@ -135,7 +135,7 @@ TEST_F(Patches, WhoHasAnotherCellIsSentTheWhole) {
 
 TEST_F(Patches, OlderMembersAreSentWholeCells) {
     begin(500);
-    link(kC, true, 0, PatchMessage::kSince - 1);
+    link(kC, true, 0, bus_since::kPatches - 1);
     (void)cost("SETRANGE " + key_ + " 2000 x");
     client_->send_only("APPEND " + key_ + " y\r\n");
     EXPECT_THAT(sent_to(kB, BusKind::merge), SizeIs(1));
@@ -144,7 +144,7 @@ TEST_F(Patches, OlderMembersAreSentWholeCells) {
 
 TEST_F(Patches, History10NoCollectionIsMadeWhileAMemberKnowsStringsOnly) {
     begin();
-    link(kC, true, 0, kCollectionsSince - 1);
+    link(kC, true, 0, bus_since::kCollections - 1);
     EXPECT_THAT((*client_)("SADD " + key_ + " member"),
                 testing::HasSubstr("127.0.0.1:17012 runs a version that knows strings only"));
     EXPECT_EQ(mine(key_), "");
@@ -290,7 +290,7 @@ TEST_F(Edits, CellsTravelWholeForASecondAfterOneDidNotFit) {
 }
 
 TEST_F(Edits, OlderMembersAreSentWholeCells) {
-    link(kC, true, 0, PatchMessage::kEditsSince - 1);
+    link(kC, true, 0, bus_since::kEdits - 1);
     client_->send_only("HSET " + key_ + " c 1\r\n");
     EXPECT_THAT(sent_to(kB, BusKind::merge), SizeIs(1));
     EXPECT_THAT(sent_to(kC, BusKind::merge), SizeIs(1));

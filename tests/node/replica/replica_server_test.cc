@@ -103,7 +103,7 @@ TEST_F(Serving, OnlyAnOlderPeerStatesItsDeadlinesInClusterTime) {
     EXPECT_EQ(run(message, BusStatus::too_late), "");
     message.deadline_ms += 60'000;
     EXPECT_EQ(run(message), "+OK\r\n");
-    link_of(kB, false)->speaks = NodeClock::kDeadlineTimeSince - 1;
+    link_of(kB, false)->speaks = bus_since::kDeadlineTime - 1;
     message.deadline_ms -= 60'000;
     EXPECT_EQ(run(message), "+OK\r\n");
     message.deadline_ms -= 1100;

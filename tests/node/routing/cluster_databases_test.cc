@@ -85,7 +85,7 @@ TEST_F(ClusterDatabases, NothingIsSentWhileAMemberIsOld) {
     early("SELECT 1");
     const std::string refusal = "-" + std::string(kDatabasesNotEnabled) + "\r\n";
     unlink(kB);
-    link(kB, true, 0, kBusVersionDatabases - 1);
+    link(kB, true, 0, bus_since::kDatabases - 1);
     EXPECT_EQ(early("SET " + remote + " v"), refusal);
     core().databases_enabled = false;
     const std::string local = key_with_owners({self});

@@ -109,7 +109,7 @@ TEST_F(ClusterScripts, APeersTextOutlastsAFlushButNotItsWithdrawalOrLink) {
 }
 
 TEST_F(ClusterScripts, AMemberOfAnOlderReleaseGetsTheTextWithEachCommand) {
-    link(kB, true, 0, ScriptMessage::kSince - 1);
+    link(kB, true, 0, bus_since::kScripts - 1);
     Connection& client = connect();
     const std::string name = serve({"script", "load", set_}).substr(5, 40);
     EXPECT_EQ(client("EVALSHA " + name + " 1 " + there_ + " v"), "");

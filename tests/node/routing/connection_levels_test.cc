@@ -165,16 +165,6 @@ TEST_F(SyncedReplicas, OneThatCannotSyncIsAskedAgain) {
     EXPECT_EQ(client.take(), "*2\r\n:0\r\n:1\r\n");
 }
 
-TEST_F(SyncedReplicas, AnOlderPeerIsNotAsked) {
-    Connection& client = begin();
-    link_of(kB)->speaks = 1;
-    acknowledge(kB);
-    EXPECT_EQ(client("WAITAOF 0 1 300"), "");
-    EXPECT_TRUE(asked(kB).empty());
-    pass_ms(400);
-    EXPECT_EQ(client.take(), "*2\r\n:0\r\n:0\r\n");
-}
-
 TEST_F(SyncedReplicas, WaitaofFollowsTheWriteToItsNode) {
     start_cluster({kB, kC});
     Connection& client = connect();

@@ -265,7 +265,7 @@ using ForwardedWalks = ClusterFixture;
 
 TEST_F(ForwardedWalks, TheLinkThatCarriesAWalkDecidesWhetherItNamesItsShards) {
     start_cluster({kB, kC});
-    for (const auto& [version, words] : {std::pair(kBusVersionMax, 3), {kBusVersionForShards - 1, 1}}) {
+    for (const auto& [version, words] : {std::pair(kBusVersionMax, 3), {bus_since::kForShards - 1, 1}}) {
         unlink(kB);
         EXPECT_EQ(connect()("DBSIZE"), "");
         link(kB, true, 0, version);

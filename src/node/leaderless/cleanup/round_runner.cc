@@ -43,8 +43,8 @@ void RoundRunner::tell_progress() {
     for (const RingMember& member : peers_.plans.topology().ring->state().members) {
         const auto version = peers_.links.version_of(member.id);
         ProgressMessage message = progress;
-        if (version < ProgressMessage::kRefillingSince) message.is_refilling = false;
-        if (version >= RoundMessage::kSince) (void)peers_.links.send(member.id, message);
+        if (version < bus_since::kRefilling) message.is_refilling = false;
+        if (version >= bus_since::kGcEpochs) (void)peers_.links.send(member.id, message);
     }
 }
 

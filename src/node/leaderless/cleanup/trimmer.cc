@@ -41,9 +41,7 @@ class Trimmer::TrimOp final : public BusOp {
         PeerLayer& peers = trimmer_.peers_;
         for (const RingMember& member : peers.plans.topology().ring->state().members) {
             if (member.id == trimmer_.cluster_.self) continue;
-            if (peers.links.version_of(member.id) < kFloorsSince ||
-                !peers.links.send(member.id, ReadMessage{number, true, {key_}}))
-                return true;
+            if (!peers.links.send(member.id, ReadMessage{number, true, {key_}})) return true;
             waiting_.push_back(member.id);
         }
         return waiting_.empty() && trim();

@@ -41,9 +41,8 @@ bool ReadGroup::suits(const ShardPlan& plan, Args args) {
 
 bool ReadGroup::can_ask() const {
     return quorum_.suffices() && targets_.size() <= kMostTargets &&
-           std::ranges::all_of(targets_, [this](NodeId node) {
-               return peers_.links.version_of(node) >= ReadMessage::kExpectedSince;
-           });
+           std::ranges::all_of(targets_,
+                               [this](NodeId node) { return peers_.links.dialled(node) != nullptr; });
 }
 
 /// All owners being near and well, how many must have answered depends on the level and their number alone.

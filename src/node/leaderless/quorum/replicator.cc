@@ -183,8 +183,7 @@ void Replicator::replicate(ClientCore& client, const Prepared& command, SlotId s
     const bool counts_itself = terms.level == Consistency::one || backs_itself(command, shard);
     // A batch sends all replicas the same message. An older release can't read `seen`, but the other
     // replicas need it to detect a race (invariant 2).
-    const bool may_batch =
-        counts_itself && (!seen || WriteGroup::all_speak(peers_, plan, MergeMessage::kRacesSince));
+    const bool may_batch = counts_itself && (!seen || WriteGroup::all_speak(peers_, plan, bus_since::kRaces));
     const size_t bytes = (patches ? patched : run.changes).size();
     if (WriteGroup* const batch = may_batch ? batches_.for_write(plan, terms, bytes) : nullptr) {
         const bool waits = !batch->is_met_at_once();
@@ -212,11 +211,11 @@ void Replicator::replicate(ClientCore& client, const Prepared& command, SlotId s
 /// Decides between the running command's patched changes and its whole cells.
 bool Replicator::sends_patches(const ClusterClient& state, ShardId shard, const ShardPlan& plan) const {
     const RunningCommand& run = peers_.local.run();
-    if (!has_edits(run.patched_changes)) return WriteGroup::all_speak(peers_, plan, PatchMessage::kSince);
+    if (!has_edits(run.patched_changes)) return WriteGroup::all_speak(peers_, plan, bus_since::kPatches);
     // Only whole cells have a receipt, from which the node that forwarded the write can finish it.
     const bool prefers_whole = state.request.source.origin != 0 || peers_.plans.had_unusable_patch(shard);
     return (!prefers_whole || run.changes.size() >= peers_.cluster.least_patched) &&
-           WriteGroup::all_speak(peers_, plan, PatchMessage::kEditsSince);
+           WriteGroup::all_speak(peers_, plan, bus_since::kEdits);
 }
 
 /// Empty if the write gets no receipt. The result is valid until the next call.
@@ -333,9 +332,7 @@ void Replicator::ask_synced(const WriteAcks& writes) {
         for (ReplicaAcks::Replica& replica : acks->replicas) {
             const PeerLink* const link = peers_.links.dialled(replica.node);
             // A newer link may lead to a restarted process, which may have lost the write.
-            if (replica.asked || link == nullptr || link->number != replica.link ||
-                link->version() < SyncMessage::kSince)
-                continue;
+            if (replica.asked || link == nullptr || link->number != replica.link) continue;
             replica.asked = true;
             auto request = std::ranges::find(requests, replica.node, &Request::first);
             if (request == requests.end()) request = requests.insert(requests.end(), {replica.node, {}});

@@ -49,7 +49,7 @@ WriteFinisher::WriteFinisher(PeerLayer& peers, uint64_t op, const Baseline& base
         if (replica.id == baseline.coordinator || !replica.usable) continue;
         if (replica.self)
             merge_here(resent, author);
-        else if (peers.links.version_of(replica.id) < WriteReceipt::kSince ||
+        else if (peers.links.version_of(replica.id) < bus_since::kReceipts ||
                  !peers.links.send(replica.id, resent))
             continue;
         awaited_.push_back({replica.id, place});

@@ -59,7 +59,7 @@ bool WriteGroup::carries_receipts_for(NodeId origin) {
     if (std::ranges::find(targets_, origin, &Target::node) == targets_.end()) return false;
     if (!takes_receipts_)
         takes_receipts_ = std::ranges::all_of(targets_, [this](const Target& target) {
-            return peers_.links.version_of(target.node) >= WriteReceipt::kSince;
+            return peers_.links.version_of(target.node) >= bus_since::kReceipts;
         });
     return *takes_receipts_;
 }

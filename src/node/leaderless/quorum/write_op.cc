@@ -108,7 +108,7 @@ void WriteOp::go_on(uint64_t epoch, bool answered, std::span<const Sent> sent) {
 
 bool WriteOp::send_changes(NodeId node, MergeReason reason) {
     MergeMessage message{number, reason, changes_};
-    if (begun_.seen && peers_.links.version_of(node) >= MergeMessage::kRacesSince) message.seen = *begun_.seen;
+    if (begun_.seen && peers_.links.version_of(node) >= bus_since::kRaces) message.seen = *begun_.seen;
     return peers_.links.send(node, message);
 }
 

@@ -61,7 +61,8 @@ const MerkleForest& CellCopy::forest() const {
 
 size_t CellCopy::max_item_bytes() const {
     constexpr size_t kOneFrameItemBytes = size_t{63} << 20;
-    return peers_.links.was_older_than(peer_, kBusVersionPieces) ? kOneFrameItemBytes : ExchangeCopy::max_item_bytes();
+    return peers_.links.versions().lacks(peer_, bus_since::kPieces) ? kOneFrameItemBytes
+                                                                    : ExchangeCopy::max_item_bytes();
 }
 
 void CellCopy::age_cold(int64_t now_ms) {

@@ -190,7 +190,7 @@ class Reconciler::Op final : public BusOp {
 };
 
 bool Reconciler::is_possible(NodeId peer, std::string_view key) const {
-    return peers_.links.version_of(peer) >= ReadMessage::kMissingSince &&
+    return peers_.links.version_of(peer) >= bus_since::kPagedCells &&
            !is_linearizable_cell(peers_.plans.ring(), key);
 }
 

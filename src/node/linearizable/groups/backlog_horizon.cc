@@ -45,7 +45,7 @@ void BacklogHorizon::ask_members() {
     if (now_ms - asked_ms_ < kAskEveryMs) return;
     asked_ms_ = now_ms;
     for (const RingMember& member : peers_.plans.ring().state().members)
-        if (peers_.links.version_of(member.id) >= BacklogMessage::kSince)
+        if (peers_.links.version_of(member.id) >= bus_since::kBacklog)
             (void)peers_.links.send(member.id, BacklogMessage{now_ms, std::nullopt});
 }
 

@@ -157,10 +157,9 @@ bool GroupDriver::should_wake_waiters(GroupId id) {
 }
 
 void GroupDriver::on_timer() {
-    constexpr uint16_t kBusVersionLeaderLeases = 10;
     must_tick_ = true;
     table_.uses_leases = worker_.node.config.live.linearizable_read_leases.load() &&
-                         peers_.links.all_members_speak(kBusVersionLeaderLeases);
+                         peers_.links.all_members_speak(bus_since::kLeases);
     promises_.write(true);
     if (transfer_ != nullptr && has_started_) transfer_->on_timer();
 }
@@ -219,7 +218,7 @@ void GroupDriver::send(GroupId group, NodeId to, std::string_view message, bool 
         if (const auto found = reply_links_.find(to); found != reply_links_.end())
             link = peers_.links.find(found->second);
     if (link == nullptr) link = peers_.links.dialled(to);
-    if (link == nullptr || link->version() < ConsensusMessage::kSince) return;
+    if (link == nullptr || link->version() < bus_since::kLinearizable) return;
     // The group sends the entries again when it notices the gap.
     if (message.size() > kLargestUrgentMessage && link->socket->backlog_bytes() > kCongestedLinkBytes) return;
     append_message(peers_.links.frame_of(*link), ConsensusMessage{group, message});

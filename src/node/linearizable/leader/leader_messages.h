@@ -44,9 +44,7 @@ struct AttemptBegin {
     Term term;
     uint64_t lookup_end = 0;  // commands below this number may have run in an earlier attempt
     uint64_t since = 0;       // their entries, if any, come after this one
-    uint64_t client = 0;      // the connection's id on the origin, for NOLOOP; 0 before kClientSince
-
-    static constexpr uint16_t kClientSince = 10;
+    uint64_t client = 0;      // the connection's id on the origin, for NOLOOP; 0 before bus_since::kWritten
 };
 
 /// The part of a command that differs from one attempt to the next.

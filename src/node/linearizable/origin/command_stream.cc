@@ -93,7 +93,7 @@ void CommandStream::transmit(uint64_t number, const Unanswered& command, std::st
     if (__builtin_expect(!std::exchange(has_session_, true), 0)) {
         AttemptBegin begin{name_, path_.link, group_, path_.term};
         if (const PeerLink* const link = shared_.peers.links.find(path_.link);
-            link == nullptr || link->version() >= AttemptBegin::kClientSince)
+            link == nullptr || link->version() >= bus_since::kWritten)
             begin.client = client_.state->id;
         uint64_t end = first_number_;
         for (const Unanswered& each : unanswered_) {

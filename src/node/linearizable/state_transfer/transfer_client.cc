@@ -45,7 +45,7 @@ void TransferClient::send(Pending& pending) {
     if (pending.answer.empty()) request.question = question.bytes;
     pending.send_at_ms = 0;
     PeerLinks& links = context_.peers.links;
-    if (links.version_of(question.term.node) < kTransfersSince) return;
+    if (links.version_of(question.term.node) < bus_since::kLinearizable) return;
     if (!links.send(question.term.node, request)) return;
     pending.send_at_ms = context_.now_ms() + pending.timeout_ms;
     pending.timeout_ms = std::min(2 * pending.timeout_ms, kLastTransferTimeoutMs);

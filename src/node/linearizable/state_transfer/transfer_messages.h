@@ -39,8 +39,6 @@ struct TransferReply {
     std::string_view piece = {};
 };
 
-inline constexpr uint16_t kTransfersSince = 9;  // the bus version
-
 void append_message(std::string& frame, const TransferRequest& request);
 void append_message(std::string& frame, const TransferReply& reply);
 /// Nothing if the body is malformed.

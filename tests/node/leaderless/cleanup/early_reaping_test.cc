@@ -116,7 +116,7 @@ TEST_F(EarlyReaping, ADrainedNodeIsWaitedForWhileItHandsOver) {
 }
 
 TEST_F(EarlyReaping, WithAMemberOfAnOlderVersionTheHorizonStays) {
-    link(kC, true, 0, RoundMessage::kSince - 1);
+    link(kC, true, 0, bus_since::kGcEpochs - 1);
     play({kB});
     EXPECT_EQ(cells().tombstones.load(), 1);
     for (const Sent& sent : sent_to(kC)) EXPECT_LT(sent.kind, BusKind::round);

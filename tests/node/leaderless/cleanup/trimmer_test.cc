@@ -170,11 +170,11 @@ TEST_F(Trims, NobodyIsAskedWhileSomebodyIsAway) {
     EXPECT_TRUE(sent_to(kB, BusKind::read).empty());
 }
 
-TEST_F(Trims, NorWhileSomebodyWouldNotUnderstandTheResult) {
+TEST_F(Trims, NorWhileAMemberHasNoLink) {
     begin();
     receive(old_cell(10));
     clock.advance_ms(61'000);
-    link_of(kC)->speaks = kFloorsSince - 1;
+    unlink(kC);
     write("SET " + key_ + " w");
     const std::string before = mine();
     EXPECT_FALSE(asked(before, before));

@@ -11,15 +11,14 @@ using ::testing::IsEmpty;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
 
-/// A key that this node, settled, has coordinated. Its peers speak a version in which reads aren't asked
+/// A key that this node, settled, has coordinated. It is too long for its reads to be asked
 /// about in groups (read_group_test.cc).
 class Digests : public ClusterFixture {
   protected:
     void begin(std::initializer_list<NodeId> others = {kB, kC}, std::vector<std::string> directives = {}) {
         start_cluster(others, std::move(directives));
-        for (const NodeId id : others) link_of(id)->speaks = ReadMessage::kExpectedSince - 1;
         client_ = &connect();
-        key_ = key_with_owners({self, kB, kC});
+        key_ = key_with_owners({self, kB, kC}, std::string(1100, 'k'));
         (void)(*client_)("SET " + key_ + " mine");
         const std::vector<Sent> merges = sent_to(kB, BusKind::merge);
         ASSERT_THAT(merges, SizeIs(1));
@@ -125,7 +124,7 @@ TEST_F(Digests, OnlyAShareOfReadsIsHedged) {
     // Who asks for want of a link isn't hedging.
     unlink(kB);
     unlink(kC);
-    link(kB).speaks = ReadMessage::kExpectedSince - 1;
+    link(kB);
     pass_ms(100);
     EXPECT_THAT(sent_to(kB, BusKind::read), SizeIs(3 * Hedging::kBurst));
     EXPECT_EQ(core().counters.hedges.load(), static_cast<uint64_t>(Hedging::kBurst));

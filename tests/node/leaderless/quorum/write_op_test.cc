@@ -269,7 +269,7 @@ TEST_F(Writes, AcksDontOvertakeTheLog) {
 
 TEST_F(Writes, OneTooLargeForAnOlderMemberIsRefused) {
     begin();
-    link(kC, true, 0, kBusVersionPieces - 1);
+    link(kC, true, 0, bus_since::kPieces - 1);
     const std::string value(kOneFrameLimits.command_bytes, 'v');
     const std::string reply =
         (*client_)("*3\r\n$3\r\nSET\r\n$" + std::to_string(key_.size()) + "\r\n" + key_ + "\r\n$" +

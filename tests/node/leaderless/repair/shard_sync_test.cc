@@ -239,7 +239,7 @@ TEST_F(Sync, WhoDoesntKnowTheQuestionIsGivenTheTimeToDial) {
     start_cluster({kB, kC});
     for (const NodeId id : {kB, kC}) {
         unlink(id, false);
-        link(id, false, 0, QuestionMessage::kSince - 1);
+        link(id, false, 0, bus_since::kLinkQuestions - 1);
     }
     core().unsettle_all();
     run_ms(WriteSources::kLongestRedialMs - 100);
