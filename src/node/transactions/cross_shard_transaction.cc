@@ -1,5 +1,6 @@
 #include "node/transactions/cross_shard_transaction.h"
 
+#include "base/cluster_errors.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/blocking.h"
 #include "commands/db_argument.h"
@@ -19,11 +20,10 @@ namespace {
 
 constexpr unsigned kLockFreeTries = 2;
 
-constexpr std::string_view kShardIsUnavailable =
-    "NOREPLICAS too few replicas of one of the command's keys answered; the command was not applied";
-constexpr std::string_view kTooManyConflicts =
-    "TRYAGAIN other transactions have kept the command's keys locked for too long; the command was not "
-    "applied";
+const std::string kShardIsUnavailable =
+    not_applied_error(kNoReplicas, "too few replicas of one of the command's keys answered");
+const std::string kTooManyConflicts =
+    not_applied_error(kTryAgain, "other transactions have kept the command's keys locked for too long");
 constexpr std::string_view kWorkspaceIsFull =
     "ERR a command on several slots can't read or write more than 1 GB; the command was not applied";
 constexpr std::string_view kTooManyRounds =
@@ -276,7 +276,7 @@ void CrossShardTransaction::conclude(Args args, const Workspace& workspace, Comm
 std::string CrossShardTransaction::refusal_of(Args args, const CommitRecord& record) const {
     const RequestOptions& request = client_.cluster.request;
     if (request.deadline_ms != 0 && parts_.peers.is_too_late(request.source, request.deadline_ms))
-        return std::string(kTooManyConflicts);  // invariant 3
+        return kTooManyConflicts;  // invariant 3
     if (blocked_ && result_->block.kind == Block::Kind::none)
         if (const auto error = parts_.rules.check_again(*client_.state, spec_, args))
             return std::string(*error);
@@ -346,7 +346,7 @@ void CrossShardTransaction::retry_after_error(std::string_view error) {
     if (!failing_since_ms_) failing_since_ms_ = port_->now_ms();
     if (error.starts_with("BUSY") ||
         port_->now_ms() - *failing_since_ms_ >= parts_.patience_ms(try_.is_linearizable.value_or(false)))
-        return refuse(error.empty() || error.starts_with("INDOUBT") ? kShardIsUnavailable : error);
+        return refuse(error.empty() || has_error_code(error, kInDoubt) ? kShardIsUnavailable : error);
     ++parts_.peers.cluster.transactions->counters.retries;
     port_->after_pause(while_alive([this] { enter(Phase::starting); }));
 }
@@ -365,7 +365,7 @@ void CrossShardTransaction::refuse(std::string_view error) {
 
 Outcome CrossShardTransaction::reply(const Prepared& command) {
     TransactionCounters& counters = parts_.peers.cluster.transactions->counters;
-    ++(refusal_.empty() && !result_->reply.starts_with("-INDOUBT") ? counters.committed : counters.failed);
+    ++(refusal_.empty() && !has_error_code(result_->reply, kInDoubt) ? counters.committed : counters.failed);
     client_.state->block_status.end();
     if (client_.has_deferred_pushes) client_.handle->wake();
     return refusal_.empty() ? reply_with_result(client_, command, *result_)

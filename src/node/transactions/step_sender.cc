@@ -1,5 +1,6 @@
 #include "node/transactions/step_sender.h"
 
+#include "base/cluster_errors.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cells/step_commands.h"
 #include "transaction/step_codec.h"
@@ -14,7 +15,7 @@ StepReply step_reply_of(std::string_view reply) {
     const std::string_view error = reply.empty() ? reply : reply.substr(1, reply.find('\r') - 1);
     if (error == kStepConflict) return {StepStatus::conflict};
     // A step that meets a damaged page, and can't be taken back, has made its earlier changes.
-    const bool may_have_run = error.starts_with("INDOUBT") || error.starts_with("CORRUPT");
+    const bool may_have_run = has_error_code(error, kInDoubt) || error.starts_with("CORRUPT");
     return {may_have_run ? StepStatus::in_doubt : StepStatus::failed, std::string(error)};
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "base/cluster_errors.h"
 #include "base/hashing/hash.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/call.h"
@@ -76,8 +77,7 @@ void StepServer::charge_keys(const ShardStep& step, const MeasuredCommand& cost)
 StepReply StepServer::run(Call& call, const ShardStep& step) {
     if (!fits_ring(step)) return {StepStatus::failed, "TRYAGAIN the ring is changing"};
     if (step.kind == StepKind::lock && is_unreachable(step.attempt.node))
-        return {StepStatus::failed,
-                "TRYAGAIN other nodes can't reach this node; the command was not applied"};
+        return {StepStatus::failed, not_applied_error(kTryAgain, "other nodes can't reach this node")};
     switch (step.kind) {
         case StepKind::read:
         case StepKind::validate:

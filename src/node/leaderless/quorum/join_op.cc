@@ -4,6 +4,7 @@
 #include <boost/range/join.hpp>
 
 #include "base/check.h"
+#include "base/cluster_errors.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/leaderless/quorum/write_op.h"
@@ -346,7 +347,7 @@ void JoinOp::run(const CommandSpec* spec, const std::vector<std::string>& words)
         if (!peers->ops.has(op)) return;
         if (reply.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
         if (is_disk_error(reply)) return end_for_disk_fault();
-        if (terms_.merges_unlogged && reply.starts_with("-INDOUBT")) return merge();  // it checks the copy again
+        if (terms_.merges_unlogged && has_error_code(reply, kInDoubt)) return merge();  // rechecks the copy
         reply.starts_with('-') ? not_merged() : merged();
     });
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/cluster_errors.h"
 #include "base/mutant.h"
 #include "node/leaderless/transfer/reconciler.h"
 #include "node/local/clients/cluster_client.h"
@@ -354,8 +355,8 @@ void WriteOp::give_up() {
     ClusterCounters::add(peers_.cluster.counters.in_doubt);
     const bool raced = std::ranges::any_of(targets_, &Target::raced);
     const Quorum& counted = quorum_.met() ? owners_ : quorum_;
-    ticket_.fail(fmt::format("INDOUBT write may have been applied (acks {}/{}{})", counted.have(), counted.need(),
-                             raced ? "; another node wrote the key at the same time" : ""));
+    ticket_.fail(in_doubt_error(fmt::format("acks {}/{}{}", counted.have(), counted.need(),
+                                            raced ? "; another node wrote the key at the same time" : "")));
 }
 
 bool WriteOp::on_deadline() {

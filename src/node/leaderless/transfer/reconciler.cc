@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/cluster_errors.h"
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
@@ -124,7 +125,7 @@ class Reconciler::Op final : public BusOp {
         return false;
     }
     bool took_deltas(std::string_view reply) {
-        if (reply.starts_with("-INDOUBT")) return ask_head();  // the log fails, but the copy may have them
+        if (has_error_code(reply, kInDoubt)) return ask_head();  // the log fails, but the copy may have them
         return is_unlike(reply) && digest_ != 0 ? pull(0) : joined(!reply.starts_with('-'));
     }
     bool joined(bool good) {

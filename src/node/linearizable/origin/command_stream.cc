@@ -184,8 +184,8 @@ void CommandStream::fail_first(std::string_view if_not_applied) {
     const bool is_in_doubt = unanswered_.front().may_have_written;
     ClusterCounters& counters = shared_.peers.cluster.counters;
     ClusterCounters::add(is_in_doubt ? counters.in_doubt : counters.no_replicas);
-    finish(is_in_doubt ? "-INDOUBT write may have been applied (no leader could tell its outcome)\r\n"
-                       : fmt::format("-{}\r\n", if_not_applied));
+    finish(fmt::format("-{}\r\n",
+                       is_in_doubt ? in_doubt_error("no leader could tell its outcome") : if_not_applied));
 }
 
 void CommandStream::fail_all(std::string_view if_not_applied) {
@@ -209,10 +209,9 @@ void CommandStream::on_reply(const LeaderReply& reply) {
         case ReplyType::trace:
             return shared_.peers.runner.send_trace(unanswered_.front().trace, reply.bytes);
         case ReplyType::unknown:
-            return fail_first(
-                "TRYAGAIN the leader has changed, and can't tell the order of this command and a later "
-                "write; "
-                "the command was not applied");
+            return fail_first(not_applied_error(
+                kTryAgain,
+                "the leader has changed, and can't tell the order of this command and a later write"));
         case ReplyType::blocked:
             return on_blocked(reply.bytes);
         case ReplyType::called:

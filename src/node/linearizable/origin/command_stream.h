@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/cluster_errors.h"
 #include "node/linearizable/leader/fifo.h"
 #include "node/linearizable/leader/leader_directory.h"
 #include "node/linearizable/leader/linearizable_client.h"
@@ -30,10 +31,10 @@ inline constexpr int64_t kLeaderTimeoutMs = 9'800;
 /// A command waits this long for the ring to switch its keys' level or group.
 inline constexpr int64_t kLevelSwitchTimeoutMs = 12'000;
 
-inline constexpr std::string_view kNoMajority =
-    "NOREPLICAS no leader with a majority of this key's replicas can be reached; the command was not applied";
-inline constexpr std::string_view kSwitchTakesLong =
-    "TRYAGAIN the cluster is changing the level or the group of these keys; the command was not applied";
+inline const std::string kNoMajority =
+    not_applied_error(kNoReplicas, "no leader with a majority of this key's replicas can be reached");
+inline const std::string kSwitchTakesLong =
+    not_applied_error(kTryAgain, "the cluster is changing the level or the group of these keys");
 
 class CommandStream {
   public:

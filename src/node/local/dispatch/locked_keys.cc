@@ -1,5 +1,6 @@
 #include "node/local/dispatch/locked_keys.h"
 
+#include "base/cluster_errors.h"
 #include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cells/step_commands.h"
@@ -15,8 +16,8 @@
 namespace torc {
 namespace {
 
-constexpr std::string_view kKeyStaysLocked =
-    "TRYAGAIN a transaction has kept a key of this command locked for too long; the command was not applied";
+const std::string kKeyStaysLocked =
+    not_applied_error(kTryAgain, "a transaction has kept a key of this command locked for too long");
 
 bool pause_for_lock(WorkerCore& worker, ClientCore& client, ShardId shard, int64_t timeout_ms) {
     TransactionState& state = *worker.node.cluster->transactions;
