@@ -1,7 +1,6 @@
 #include "stats/command_trace.h"
 
 #include <algorithm>
-#include <array>
 
 #include "base/bytes/byte_reader.h"
 #include "base/bytes/varint.h"
@@ -20,6 +19,16 @@ void append_trace_record(std::string& to, TraceRecord::Kind kind, uint64_t numbe
     append_varint(to, ns);
     append_varint(to, words.size());
     for (const auto& word : words) append_text(to, word);
+}
+
+/// Makes `in` fail if the record is malformed.
+TraceRecord read_trace_record(ByteReader& in) {
+    TraceRecord record{static_cast<TraceRecord::Kind>(in.fixed<uint8_t>()), in.varint(), in.varint()};
+    const uint64_t words = in.varint();
+    if (words == 0 || words > in.left()) in.fail();
+    record.words.resize(in.ok() ? words : 0);
+    for (std::string_view& word : record.words) word = in.text();
+    return record;
 }
 
 }  // namespace
@@ -54,16 +63,26 @@ void CommandTrace::add(TraceRecord::Kind kind, uint64_t number, uint64_t ns, Arg
         append_trace_record(records, kind, number, ns, words);
 }
 
+void CommandTrace::visit_counts(const Visit& visit) const {
+    for (const Calls& calls : inner_->calls)
+        visit({TraceRecord::Kind::calls, calls.count, calls.ns, {full_command_name(*calls.spec)}});
+    for (const auto& [failure, count] : inner_->failures)
+        visit({TraceRecord::Kind::failures, count, 0, {failure.first, failure.second}});
+}
+
+void CommandTrace::visit_records(const Visit& visit) const {
+    if (inner_ == nullptr) return;
+    visit_counts(visit);
+    for (ByteReader in(inner_->records); !in.at_end();) visit(read_trace_record(in));
+}
+
 void CommandTrace::encode(std::string& into) const {
     into.clear();
     for (const uint64_t total : {totals.ns, totals.hits, totals.misses}) append_varint(into, total);
     if (inner_ == nullptr) return;
-    for (const Calls& calls : inner_->calls)
-        append_trace_record(into, TraceRecord::Kind::calls, calls.count, calls.ns,
-                            std::array{full_command_name(*calls.spec)});
-    for (const auto& [failure, count] : inner_->failures)
-        append_trace_record(into, TraceRecord::Kind::failures, count, 0,
-                            std::array{failure.first, failure.second});
+    visit_counts([&](const TraceRecord& record) {
+        append_trace_record(into, record.kind, record.number, record.ns, record.words);
+    });
     into += inner_->records;
 }
 
@@ -73,16 +92,7 @@ std::optional<DecodedTrace> decode_trace(std::string_view bytes) {
     trace.totals.ns = in.varint();
     trace.totals.hits = in.varint();
     trace.totals.misses = in.varint();
-    while (!in.at_end()) {
-        TraceRecord& record = trace.records.emplace_back();
-        record.kind = static_cast<TraceRecord::Kind>(in.fixed<uint8_t>());
-        record.number = in.varint();
-        record.ns = in.varint();
-        const uint64_t words = in.varint();
-        if (words == 0 || words > in.left()) return std::nullopt;
-        record.words.resize(words);
-        for (std::string_view& word : record.words) word = in.text();
-    }
+    while (!in.at_end()) trace.records.push_back(read_trace_record(in));
     if (!in.ok()) return std::nullopt;
     return trace;
 }

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -68,6 +69,10 @@ class CommandTrace {
     /// bound is reached.
     void add(TraceRecord::Kind kind, uint64_t number, uint64_t ns, Args words);
 
+    /// The record's words are valid during the visit.
+    using Visit = std::function<void(const TraceRecord&)>;
+    /// Visits the records that decode_trace() would return.
+    void visit_records(const Visit& visit) const;
     /// Replaces the contents of `into`.
     void encode(std::string& into) const;
 
@@ -82,6 +87,7 @@ class CommandTrace {
         std::string records;
     };
     Inner& inner();
+    void visit_counts(const Visit& visit) const;
 
     std::unique_ptr<Inner> inner_;  // null for a plain command
 };

@@ -12,7 +12,7 @@
 #include "base/hashing/hash.h"
 #include "base/random/rng.h"
 #include "cluster/wire/slots.h"
-#include "repl/merkle/exchange.h"
+#include "repl/merkle/key_range.h"
 
 namespace torc {
 
@@ -38,7 +38,7 @@ class FakeExchangeCopy : public ExchangeCopy {
         return out;
     }
     std::string cell(const std::string& key) const {
-        const auto place = places_.find({key_slot(key), leaf_of_key(key)});
+        const auto place = places_.find({key_slot(key), merkle_key_hash(key)});
         if (place == places_.end()) return "";
         const auto found = place->second.find(key);
         return found == place->second.end() ? "" : found->second;
@@ -57,12 +57,13 @@ class FakeExchangeCopy : public ExchangeCopy {
     size_t calls() const { return calls_; }
 
     const MerkleForest& forest() const override { return forest_; }
-    bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override {
+    bool list(const KeyRange& range, std::vector<KeyDigest>& out) override {
         if (is_later()) return false;
-        const auto place = places_.find({slot, leaf});
-        if (place == places_.end()) return true;
-        for (const auto& [key, cell] : place->second) out.push_back({key, digest_of(cell)});
-        listed += place->second.size();
+        const auto end = places_.upper_bound({range.slot, range.highest_hash()});
+        for (auto place = places_.lower_bound({range.slot, range.lowest_hash()}); place != end; ++place) {
+            for (const auto& [key, cell] : place->second) out.push_back({key, digest_of(cell)});
+            listed += place->second.size();
+        }
         return true;
     }
     Read read(std::string_view key, std::string& cell) override {
@@ -82,11 +83,11 @@ class FakeExchangeCopy : public ExchangeCopy {
     std::array<bool, kShards> shards_merged{};
 
   private:
-    using Place = std::pair<SlotId, unsigned>;
+    using Place = std::pair<SlotId, uint64_t>;
 
     static uint64_t digest_of(std::string_view cell) { return hash64(cell, 99); }
     std::map<std::string, std::string>& place_of(const std::string& key) {
-        return places_[{key_slot(key), leaf_of_key(key)}];
+        return places_[{key_slot(key), merkle_key_hash(key)}];
     }
     bool is_later() {
         if (always_later_) return true;

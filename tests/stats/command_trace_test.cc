@@ -26,6 +26,29 @@ TEST(CommandTrace, CountsStayExactWhileItsSizeIsBounded) {
     EXPECT_TRUE(records.at(2).words.back().ends_with(" more bytes)"));
 }
 
+TEST(CommandTrace, AVisitShowsWhatAPeerWouldDecode) {
+    using Shown = std::tuple<TraceRecord::Kind, uint64_t, uint64_t, std::vector<std::string>>;
+    std::vector<Shown> visited, decoded;
+    const auto add_to = [](std::vector<Shown>& shown) {
+        return [&shown](const TraceRecord& record) {
+            shown.push_back(
+                {record.kind, record.number, record.ns, {record.words.begin(), record.words.end()}});
+        };
+    };
+    const CommandSpec& get = *CommandTable::instance().find("get");
+    CommandTrace trace;
+    trace.visit_records(add_to(visited));
+    trace.add(TraceRecord::Kind::scripted, 3, 0, std::vector<std::string_view>{"get", "k"});
+    trace.count_call(get, 7);
+    trace.count_failure(get, "WRONGTYPE Operation");
+    trace.visit_records(add_to(visited));
+    std::string bytes;
+    trace.encode(bytes);
+    std::ranges::for_each(decode_trace(bytes).value().records, add_to(decoded));
+    EXPECT_EQ(visited.size(), 3u);
+    EXPECT_EQ(visited, decoded);
+}
+
 TEST(CommandTrace, ATruncatedRecordIsRefused) {
     constexpr size_t kTotalsBytes = 3;
     CommandTrace trace;

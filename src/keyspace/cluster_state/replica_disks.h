@@ -14,6 +14,8 @@ class ReplicaDisks {
 
     /// A node that has reported nothing counts as healthy.
     DiskState state_of(NodeId node) const;
+    /// True if the node's log fails, so that a cell that it reports may be only in its memory.
+    bool may_lose_what_it_has(NodeId node) const { return state_of(node) == DiskState::unwritable; }
     /// True if another node's replica has a disk in a better state than that.
     bool has_better_peer(ShardId shard, DiskState than) const;
     /// True if this node leaves the shard to a replica with a better disk.

@@ -45,16 +45,12 @@ class SharedCopy final : public ExchangeCopy {
         });
         return all;
     }
-    bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override {
-        if (!copy_.list(slot, leaf, out)) return false;
+    bool list(const KeyRange& range, std::vector<KeyDigest>& out) override {
+        if (!copy_.list(range, out)) return false;
         keep_shared(out);
         return true;
     }
-    bool list_range(KeyRange& range, std::vector<KeyDigest>& out) override {
-        if (!copy_.list_range(range, out)) return false;
-        keep_shared(out);
-        return true;
-    }
+    void prepare_listing(SlotId slot) override { copy_.prepare_listing(slot); }
     void begin_comparison(SlotId slot) override { copy_.begin_comparison(slot); }
     Read read(std::string_view key, std::string& cell) override { return copy_.read(key, cell); }
     bool merge(std::string_view key, std::string_view cell) override { return copy_.merge(key, cell); }

@@ -2,6 +2,7 @@
 
 #include <functional>
 
+#include "base/hashing/hash.h"
 #include "cluster/wire/slots.h"
 #include "node/local/clients/key_waits.h"
 
@@ -17,7 +18,7 @@ uint64_t pipeline_kind_of(const RouteInput& in) {
     constexpr uint64_t kSubscription = kPubsub | kChangesConnection;
     if ((in.spec().flags & kSubscription) == kSubscription) return kSubscription;
     const uint64_t row = std::hash<const CommandSpec*>()(&in.spec());
-    if (runs_lua(in.spec())) return row ^ std::hash<std::string_view>()(in.args[1]);
+    if (runs_lua(in.spec())) return hash64(in.args[1], row);
     return (in.spec().flags & (kRunsQueue | kRunsCommands)) != 0 ? 0 : row;
 }
 

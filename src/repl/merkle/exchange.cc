@@ -91,11 +91,6 @@ struct Exchange::Impl {
     bool page_is_full() const { return to_pull.size() + to_push.size() >= kPageKeys; }
 };
 
-bool ExchangeCopy::list_range(KeyRange& range, std::vector<KeyDigest>& out) {
-    range = {range.slot, range.leaf, 0, 0};
-    return list(range.slot, range.leaf, out);
-}
-
 size_t ExchangeCopy::max_item_bytes() const {
     return kMaxExchangeItem;
 }

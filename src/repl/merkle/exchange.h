@@ -53,12 +53,11 @@ class ExchangeCopy {
     virtual uint64_t root(ShardId shard) const { return forest().root(shard); }
     virtual uint64_t slot_hash(SlotId slot) const { return forest().slot_hash(slot); }
     virtual std::array<uint64_t, kLeavesPerSlot> leaves(SlotId slot) const { return forest().leaves(slot); }
-    /// Keys of one slot that fall into `leaf`, with their digests. False: can't be had now (locked, or on its
-    /// way from the disk); ask again.
-    virtual bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) = 0;
-    /// The same for a part of a leaf, as of any moment since the slot's last begin_comparison(). A copy that
-    /// lists the whole leaf instead widens `range`.
-    virtual bool list_range(KeyRange& range, std::vector<KeyDigest>& out);
+    /// The keys of a range with their digests, as of any moment since the slot's last begin_comparison().
+    /// False: can't be had now (locked, or on its way from the disk); ask again.
+    virtual bool list(const KeyRange& range, std::vector<KeyDigest>& out) = 0;
+    /// The slot will be listed soon. The next fetch() may read it together with others.
+    virtual void prepare_listing(SlotId /*slot*/) {}
     /// Both ends of an exchange call this before they list any of the slot's keys.
     virtual void begin_comparison(SlotId /*slot*/) {}
     enum class Read : uint8_t { found, absent, later };

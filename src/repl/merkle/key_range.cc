@@ -42,11 +42,11 @@ bool LeafListing::covers(const KeyRange& range) const {
            range_.highest_hash() >= range.highest_hash();
 }
 
-bool LeafListing::load(ExchangeCopy& copy, KeyRange range) {
+bool LeafListing::load(ExchangeCopy& copy, const KeyRange& range) {
     if (covers(range)) return true;
     loaded_ = false;
     std::vector<KeyDigest> keys;
-    if (!copy.list_range(range, keys)) return false;
+    if (!copy.list(range, keys)) return false;
     entries_.clear();
     entries_.reserve(keys.size());
     for (KeyDigest& key : keys) {
@@ -78,11 +78,9 @@ std::span<const LeafListing::Entry> LeafListing::in(const KeyRange& range, std::
 }
 
 void list_soon(ExchangeCopy& copy, std::span<const KeyRange> ranges) {
-    std::vector<KeyDigest> unused;
     const KeyRange* before = nullptr;
     for (const KeyRange& range : ranges) {
-        KeyRange listed = range;
-        if (before == nullptr || before->slot != range.slot) (void)copy.list_range(listed, unused);
+        if (before == nullptr || before->slot != range.slot) copy.prepare_listing(range.slot);
         before = &range;
     }
     copy.fetch({});

@@ -37,7 +37,7 @@ class LeafListing {
     };
 
     /// Makes it cover the range, at no cost when it already does. False: can't be had now.
-    bool load(ExchangeCopy& copy, KeyRange range);
+    bool load(ExchangeCopy& copy, const KeyRange& range);
     bool covers(const KeyRange& range) const;
     size_t size() const { return entries_.size(); }
 

@@ -67,9 +67,8 @@ class Reaper::ReapOp final : public BusOp {
         const auto at = std::ranges::find(waiting_, from);
         if (at == waiting_.end()) return false;
         waiting_.erase(at);
-        // A node whose log fails may have the tombstones only in memory.
         const ReplicaDisks disks(reaper_.peers_.plans.topology(), reaper_.cluster_);
-        if (disks.state_of(from) == DiskState::unwritable || reaper_.peers_.local.log_is_failing()) return true;
+        if (disks.may_lose_what_it_has(from) || reaper_.peers_.local.log_is_failing()) return true;
         std::vector<uint64_t> same, nothing(keys_.size(), 0);
         for (const Key& key : keys_) same.push_back(key.digest);
         const bool owner = reaper_.peers_.plans.topology().ring->rank(from, shard_) <

@@ -105,7 +105,8 @@ class ShardSync::ExchangeOp final : public BusOp {
             return now - sent_ms_ > kStepTimeoutMs && end(false);
         }
         if (sent_ms_ != 0 && sync_.peers_.links.is_transferring(peer_, now)) sent_ms_ = now;
-        if (sync_.copy_.is_listing(shard_) && sync_.cluster_.disk == DiskState::healthy) sent_ms_ = now;
+        if (sync_.copy_.listings().is_reading(shard_) && sync_.cluster_.disk == DiskState::healthy)
+            sent_ms_ = now;
         if (sent_ms_ != 0 && now - sent_ms_ > kStepTimeoutMs) return end(false);
         return advance();
     }
@@ -194,7 +195,6 @@ void ShardSync::on_timer() {
     table_repair_.on_timer();
     trimmer_.on_timer();
     watch_comparisons();
-    backlog_.drop_if_idle(now);
     copy_.age_cold(now);
 }
 
@@ -587,11 +587,11 @@ class ShardSync::HandOffOp final : public BusOp {
         bool later = false;
         std::string cell;
         while (read_ < keys_.size() && !later) {
-            if (changes_.size() >= kHandOffBytes) keys_.resize(read_);
+            if (changes_.size() >= kHandOffBytes) shorten(read_);
             if (read_ == keys_.size()) break;
             const ExchangeCopy::Read read = sync_.copy_.read(keys_[read_].name, cell);
             if (is_paged_cell(cell)) {
-                keys_.resize(std::max<size_t>(read_, 1));  // so large a one goes by itself
+                shorten(std::max<size_t>(read_, 1));  // so large a one goes by itself
                 if (read_ != 0) break;
                 read_aside();
                 return false;
@@ -607,6 +607,12 @@ class ShardSync::HandOffOp final : public BusOp {
         for (const Key& key : std::span(keys_).subspan(read_)) next.push_back(key.name);
         sync_.copy_.fetch(next);
         return false;
+    }
+    /// The next batch begins with the keys that are cut off.
+    void shorten(size_t count) {
+        const auto& pass = sync_.shards_[shard_].pass;
+        if (count < keys_.size() && pass != nullptr) pass->walk.resume_at(keys_[count].name);
+        keys_.resize(count);
     }
     void read_aside() {
         reads_aside_ = true;
@@ -632,8 +638,8 @@ class ShardSync::HandOffOp final : public BusOp {
         // By now others may be to keep them, who were not asked.
         if (epoch_ != sync_.peers_.plans.topology().ring->epoch()) return end(false);
         const ReplicaDisks disks = disks_of(sync_.peers_);
-        for (const Target& each : targets_)  // an owner whose log fails may have the keys only in memory
-            if (disks.state_of(each.node) == DiskState::unwritable) return end(false);
+        for (const Target& each : targets_)
+            if (disks.may_lose_what_it_has(each.node)) return end(false);
         const auto is_pinned = [this](const Key& key) { return sync_.cluster_.pinned_copies.is_pinned(key.name); };
         if (std::erase_if(keys_, is_pinned) != 0 && keys_.empty()) return end(false);  // tried again after a pause
         std::vector<std::string> words = {"forget"};
@@ -691,6 +697,7 @@ void ShardSync::offer_again(ShardState& state, uint64_t epoch) {
     state.kept.clear();
     state.kept_epoch = epoch;
     state.kept_bytes = 0;
+    state.pass = nullptr;
 }
 
 void ShardSync::keep(ShardState& state, uint64_t entry) {
@@ -703,22 +710,30 @@ void ShardSync::keep(ShardState& state, uint64_t entry) {
 
 void ShardSync::hand_off_ended(ShardId shard, bool good) {
     ShardState& state = shards_[shard];
+    TORC_CHECK(state.handing_off);
     state.handing_off = false;
+    if (state.pass != nullptr) state.pass->walk.release_passed();
     --handing_off_;
     state.retry_ms = good ? 0 : peers_.clock.now_ms() + kRetryMs;
 }
 
-/// What can't be read can't be handed off: its owners have the key, or nobody has it any more.
-bool ShardSync::forget_damaged(ShardId shard) {
+/// Nothing that is readable is left to offer. What can't be read can't be handed off: its owners have the
+/// key, or nobody has it any more.
+void ShardSync::end_empty_pass(ShardId shard, ShardState& state) {
+    const HandoffPass& pass = *state.pass;
+    TORC_CHECK(pass.walk.is_over() && !pass.has_offered);
     size_t forgotten = 0;
-    for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot)
-        forgotten += copy_.forget_damaged(static_cast<SlotId>(slot));
+    for (const std::string& key : pass.walk.damaged_keys()) forgotten += copy_.forget_damaged(key) ? 1 : 0;
     if (forgotten != 0)
         log_warning(
             "Dropping {} damaged records of shard {}: this node no longer owns the shard, all its owners are "
             "up, and every readable record has been handed over to them",
             forgotten, shard);
-    return table_repair_.forget_damage(shard) || forgotten != 0;
+    if (table_repair_.forget_damage(shard) || pass.walk.has_met_lost_block() ||
+        !pass.walk.damaged_keys().empty())
+        return;
+    // What is left stays, so the next pass waits until the shard changes.
+    if (pass.has_met_linearizable || !state.kept.empty()) state.kept_bytes = pass.bytes;
 }
 
 /// Of the shard's keys with so many copies, now and once the ring's move is finished. Nobody, when one of
@@ -736,68 +751,65 @@ std::vector<NodeId> ShardSync::keepers(ShardId shard, Copies copies) const {
     return keepers;
 }
 
-void ShardSync::find_batch(ShardId shard, Copies copies, HandoffBatch& batch) {
-    const RingTable& ring = peers_.plans.ring();
-    const HandoffBacklog::Walk walk{shard, copies, ring.epoch()};
-    std::vector<KeyDigest>& keys = batch.keys;
-    keys = backlog_.take(walk, kHandOffKeys, peers_.clock.now_ms());
-    if (!keys.empty()) return;
-    const size_t max_keys = backlog_.empty() ? HandoffBacklog::kMaxKeys : kHandOffKeys;
-    const auto& kept = shards_[shard].kept;
-    for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot) {
-        // Of the other slots as well, so that the disk is asked for all at once.
-        batch.later |= !copy_.walk(static_cast<SlotId>(slot), [&](std::string_view key, uint64_t digest) {
-            if (keys.size() >= max_keys || cluster_.placement.copies(key) != copies) return;
-            if (!kept.empty() && kept.contains(entry_hash(key, digest))) return;
-            if (is_linearizable_cell(ring, key))
-                batch.has_linearizable = true;  // the state transfer's code drops it
-            else
-                keys.push_back({std::string(key), digest});
-        });
-        if (keys.size() >= kHandOffKeys) break;
-    }
-    if (keys.size() <= kHandOffKeys) return;
-    backlog_.fill(walk, std::move(keys));
-    keys = backlog_.take(walk, kHandOffKeys, peers_.clock.now_ms());
+/// The numbers of copies of the keys that this node doesn't keep, and whose keepers are all there.
+std::vector<Copies> ShardSync::kinds_to_hand_off(ShardId shard) const {
+    const Copies rank = peers_.plans.ring().rank(cluster_.self, shard);
+    std::vector<Copies> kinds;
+    if (rank == kAllOwners) kinds.push_back(kAllOwners);
+    for (const auto& kind : cluster_.placement.kinds())
+        if (kind->copies <= rank && kind->amounts[shard].bytes.load() > 0) kinds.push_back(kind->copies);
+    std::erase_if(kinds, [&](Copies copies) { return keepers(shard, copies).empty(); });
+    return kinds;
+}
+
+/// All keys of a batch have the same keepers. Those of other kinds between them are left for the next pass.
+std::vector<KeyDigest> ShardSync::next_batch(ShardState& state) {
+    HandoffPass& pass = *state.pass;
+    std::vector<KeyDigest> keys;
+    std::vector<Copies> kinds = pass.kinds;
+    pass.walk.go_on([&](const KeyDigest& listed) {
+        if (keys.size() == kHandOffKeys) return false;
+        const Copies copies = cluster_.placement.copies(listed.key);
+        if (std::ranges::find(kinds, copies) == kinds.end()) return true;
+        if (!state.kept.empty() && state.kept.contains(entry_hash(listed.key, listed.digest))) return true;
+        if (is_linearizable_cell(peers_.plans.ring(), listed.key)) {
+            pass.has_met_linearizable = true;  // the state transfer's code drops it
+        } else {
+            keys.push_back(listed);
+            kinds = {copies};
+        }
+        return true;
+    });
+    pass.has_offered |= !keys.empty();
+    return keys;
 }
 
 void ShardSync::hand_off(ShardId shard, ShardState& state) {
-    const RingTable& ring = *peers_.plans.topology().ring;
+    TORC_CHECK(!state.handing_off);
     if (handing_off_ >= kMostHandOffs) return;
     state.retry_ms = peers_.clock.now_ms() + kRetryMs;
     // After a crash this node could be a replica again, without the writes that it has acknowledged.
     if (!peers_.plans.topology().is_ring_synced) return;
-    const Copies rank = ring.rank(cluster_.self, shard);
-    std::vector<Copies> kinds;
-    if (rank == kAllOwners) kinds.push_back(kAllOwners);
-    for (const auto& kind : cluster_.placement.kinds())
-        if (kind->copies <= rank) kinds.push_back(kind->copies);
-    HandoffBatch batch;
-    std::vector<NodeId> owners;
-    const int64_t bytes = cluster_.cells[shard].bytes.load(std::memory_order_relaxed);
-    bool seen = true;
+    const std::vector<Copies> kinds = kinds_to_hand_off(shard);
+    if (kinds.empty()) return state.pass.reset();
     local_.release_locks();
-    for (const Copies copies : kinds) {
-        owners = keepers(shard, copies);
-        if (owners.empty()) {
-            seen = false;
-            continue;
-        }
-        find_batch(shard, copies, batch);
-        seen &= !batch.later;
-        if (!batch.keys.empty()) break;
+    if (state.pass == nullptr || state.pass->walk.is_over() || state.pass->kinds != kinds) {
+        const int64_t bytes = cluster_.cells[shard].bytes.load(std::memory_order_relaxed);
+        state.pass = std::make_unique<HandoffPass>(HandoffPass{{copy_.listings(), shard}, kinds, bytes});
     }
-    if (batch.keys.empty()) {
-        if (batch.later) state.retry_ms = 0;  // with the next tick
-        if (rank == kAllOwners && seen && !forget_damaged(shard) && (batch.has_linearizable || !state.kept.empty()))
-            state.kept_bytes = bytes;
+    std::vector<KeyDigest> keys = next_batch(state);
+    if (keys.empty()) {
+        if (!state.pass->walk.is_over() || state.pass->has_offered)
+            state.retry_ms = 0;  // with the next tick
+        else if (kinds.front() == kAllOwners)
+            end_empty_pass(shard, state);
         return;
     }
+    std::vector<NodeId> owners = keepers(shard, cluster_.placement.copies(keys.front().key));
     state.handing_off = true;
     ++handing_off_;
     const uint64_t number =
-        peers_.ops
-            .add(std::make_unique<HandOffOp>(*this, shard, std::move(batch.keys), std::move(owners)), 10'000)
+        peers_.ops.add(std::make_unique<HandOffOp>(*this, shard, std::move(keys), std::move(owners)), 10'000)
             .number;
     peers_.ops.step(number, [](BusOp& op) { return static_cast<HandOffOp&>(op).start(); });
 }

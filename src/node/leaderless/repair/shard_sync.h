@@ -33,7 +33,7 @@
 #include "node/leaderless/cleanup/trimmer.h"
 #include "node/leaderless/repair/backer_fetch.h"
 #include "node/leaderless/repair/catch_up.h"
-#include "node/leaderless/repair/handoff_backlog.h"
+#include "node/leaderless/repair/handoff_walk.h"
 #include "node/leaderless/repair/lease_verifier.h"
 #include "node/leaderless/repair/table_repair.h"
 #include "node/leaderless/transfer/cell_copy.h"
@@ -79,6 +79,13 @@ class ShardSync {
 
     class ExchangeOp;
     class HandOffOp;
+    /// A pass over a shard that offers its foreign keys to those who keep them.
+    struct HandoffPass {
+        HandoffWalk walk;
+        std::vector<Copies> kinds;  // of the keys that it offers
+        int64_t bytes = 0;          // of the shard, when it began
+        bool has_offered = false, has_met_linearizable = false;
+    };
     struct ShardState {
         std::map<NodeId, int64_t> compared_ms;  // with whom, since the copy was unsettled or gained
         uint64_t unsettles = 0;                 // ClusterCore::unsettle_count() when they began
@@ -88,6 +95,7 @@ class ShardSync {
         unsigned running = 0;
         bool handing_off = false;
         bool equal = true;  // at the last look
+        std::unique_ptr<HandoffPass> pass;
         // ---- of a shard that isn't ours: what its owners don't take
         std::unordered_set<uint64_t> kept;  // entry_hash() of key and cell
         uint64_t kept_epoch = 0;            // by this ring: by the next one all is offered again
@@ -127,14 +135,10 @@ class ShardSync {
     bool is_due(const ShardState& state, int64_t now) const;
     bool is_compared_in_time(ShardId shard, const ShardState& state, int64_t now) const;
     std::vector<NodeId> keepers(ShardId shard, Copies copies) const;
-    struct HandoffBatch {
-        std::vector<KeyDigest> keys;
-        bool later = false;  // a slot couldn't be walked yet
-        bool has_linearizable = false;
-    };
-    void find_batch(ShardId shard, Copies copies, HandoffBatch& batch);
+    std::vector<Copies> kinds_to_hand_off(ShardId shard) const;
+    std::vector<KeyDigest> next_batch(ShardState& state);
     void hand_off(ShardId shard, ShardState& state);
-    bool forget_damaged(ShardId shard);
+    void end_empty_pass(ShardId shard, ShardState& state);
     void hand_off_ended(ShardId shard, bool good);  // at once again, or after a pause
     void keep(ShardState& state, uint64_t entry);
     void offer_again(ShardState& state, uint64_t epoch);
@@ -154,7 +158,6 @@ class ShardSync {
     BackerFetch backer_fetch_;
     LeaseVerifier lease_verifier_;
     TableRepair table_repair_;
-    HandoffBacklog backlog_;
     std::vector<ShardState> shards_;
     unsigned running_ = 0;
     unsigned handing_off_ = 0;  // batches

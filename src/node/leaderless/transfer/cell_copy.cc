@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <mutex>
 #include <utility>
 
 #include "base/config/config.h"
@@ -19,22 +20,6 @@
 namespace torc {
 namespace {
 
-/// Gives the lock back at the end of the scope, if it was to be had.
-class TriedLock {
-  public:
-    explicit TriedLock(ShardLock& lock) : lock_(lock), held_(lock.try_lock()) {}
-    ~TriedLock() {
-        if (held_) lock_.unlock();
-    }
-    TriedLock(const TriedLock&) = delete;
-    TriedLock& operator=(const TriedLock&) = delete;
-    explicit operator bool() const { return held_; }
-
-  private:
-    ShardLock& lock_;
-    const bool held_;
-};
-
 /// What is kept of what was read, on all threads: a part of maxmemory within these bounds.
 constexpr int64_t kPartOfMemory = 16;
 constexpr int64_t kLeastBytes = 1 << 20;
@@ -48,8 +33,7 @@ CellCopy::CellCopy(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler)
       reconciler_(reconciler),
       cells_(*worker_store(worker), peers.cluster),
       records_(worker.host, cells_.store()),
-      listings_(worker.host, cells_.store()),
-      snapshots_(worker.host, cells_.store()) {}
+      listings_(worker.host, cells_.store(), peers.cluster) {}
 
 Store* CellCopy::worker_store(WorkerCore& worker) {
     return worker.node.store.get();
@@ -74,7 +58,6 @@ void CellCopy::age_cold(int64_t now_ms) {
     listings_.set_bound(each);
     records_.age(now_ms);
     listings_.age(now_ms);
-    snapshots_.age(now_ms);
     release_if_large(out_);
     if (worker_.index != 0) return;
     cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes));
@@ -83,85 +66,40 @@ void CellCopy::age_cold(int64_t now_ms) {
     cells_.cluster().snapshots->expire(cells_.store(), worker_.now_ms);
 }
 
-bool CellCopy::walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit) {
-    return walk_locked(slot, std::nullopt, visit, [] {});
-}
-
 bool CellCopy::correct_leaves(SlotId slot) {
+    const SlotListing* const listing = listings_.find(slot);
+    if (listing == nullptr) return false;
+    const std::unique_lock lock(cells_.store().shard_lock(shard_of(slot)), std::try_to_lock);
+    if (!lock || !listings_.is_current(slot)) return false;
     ClusterCore& cluster = cells_.cluster();
     std::map<Copies, std::array<uint64_t, kLeavesPerSlot>> leaves;
     leaves[kAllOwners];
     for (const auto& kind : cluster.placement.kinds()) leaves[kind->copies];
-    const auto add = [&](std::string_view key, uint64_t digest) {
-        leaves[cluster.placement.copies(key)][leaf_of_key(key)] ^= entry_hash(key, digest);
-    };
-    const auto correct = [&] {
-        for (const auto& [copies, hashes] : leaves)
-            for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
-                cluster.forest_of(copies).correct(slot, leaf, hashes[leaf]);
-    };
-    if (!snapshots_.has(slot)) return walk_locked(slot, std::nullopt, add, correct);
-    const SlotSnapshots::Snapshot* const snapshot = snapshots_.find(slot);
-    const TriedLock lock(cells_.store().shard_lock(shard_of(slot)));
-    if (!lock || snapshot == nullptr || snapshot->slot_hash != hash_in_all_trees(slot)) return false;
-    for (const LeafListing::Entry& entry : snapshot->keys) add(entry.key.key, entry.key.digest);
-    correct();
+    for (const auto& [hash, listed] : listing->keys())
+        leaves[cluster.placement.copies(listed.key)][leaf_of_key(listed.key)] ^=
+            entry_hash(listed.key, listed.digest);
+    for (const auto& [copies, hashes] : leaves)
+        for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
+            cluster.forest_of(copies).correct(slot, leaf, hashes[leaf]);
     return true;
 }
 
-uint64_t CellCopy::hash_in_all_trees(SlotId slot) const {
-    uint64_t hash = forest().slot_hash(slot);
-    for (const auto& kind : peers_.cluster.placement.kinds()) hash ^= kind->forest.slot_hash(slot);
-    return hash;
-}
-
-bool CellCopy::walk_locked(SlotId slot, std::optional<unsigned> leaf,
-                           const std::function<void(std::string_view key, uint64_t digest)>& visit,
-                           const std::function<void()>& at_end) {
-    listings_.take_read();
-    const TriedLock lock(cells_.store().shard_lock(shard_of(slot)));
-    if (!lock) return false;
-    const auto visit_cold = [&](const SlotListings::ColdKey& key, LogAddress) {
-        if (!key.damaged) visit(key.key, key.digest);
-    };
-    if (!listings_.visit_cold(slot, leaf, visit_cold)) return false;
-    KeyCursor(cells_.store()).walk_index(slot, [&](const WalkedKey& key) {
-        // A digest takes the whole cell, and a slot is walked for each of its leaves.
-        if (key.record != nullptr && (!leaf || leaf_of_key(key.key) == *leaf))
-            visit(key.key, CellView::of_valid(key.value).digest());
-    });
-    at_end();
-    return true;
-}
-
-bool CellCopy::list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) {
+bool CellCopy::list(const KeyRange& range, std::vector<KeyDigest>& out) {
+    const SlotListing* const listing = listings_.find(range.slot);
+    if (listing == nullptr) return false;
     out.clear();
-    const auto add = [&](std::string_view key, uint64_t digest) { out.push_back({std::string(key), digest}); };
-    return walk_locked(slot, leaf, add, [] {});
-}
-
-bool CellCopy::list_range(KeyRange& range, std::vector<KeyDigest>& out) {
-    const SlotId slot = range.slot;
-    if (const SlotSnapshots::Snapshot* const snapshot = snapshots_.find(slot)) {
-        out.clear();
-        auto at = std::ranges::lower_bound(snapshot->keys, range.lowest_hash(), {}, &LeafListing::Entry::hash);
-        for (; at != snapshot->keys.end() && at->hash <= range.highest_hash(); ++at) out.push_back(at->key);
-        return true;
+    for (const SlotListing::Entry& entry : listing->keys(range.lowest_hash())) {
+        if (entry.hash > range.highest_hash()) break;
+        out.push_back(entry.key);
     }
-    if (const TriedLock lock(cells_.store().shard_lock(shard_of(slot))); !lock || snapshots_.has(slot)) {
-        return false;
-    } else if (snapshots_.is_large(slot) || listings_.lags(slot)) {
-        snapshots_.take(slot, hash_in_all_trees(slot));
-        return false;
-    }
-    return ExchangeCopy::list_range(range, out);
+    return true;
 }
 
 void CellCopy::fetch(std::span<const std::string_view> keys) {
     Store& store = cells_.store();
     for (const std::string_view name : keys) {
         const KeyRef key = make_key_ref(name, store.hash_seed());
-        const TriedLock lock(store.shard_lock(key.shard()));
+        const std::unique_lock lock(store.shard_lock(key.shard()), std::try_to_lock);
         if (!lock) continue;
         const std::string_view cell = find(0, key, ColdRecords::Need::perhaps).value;
         if (is_paged_cell(cell) && cell_weight(cell) <= cells_.cluster().most_light_weight())
@@ -209,7 +147,7 @@ Record* CellCopy::due_record(const DueIndex::Ref& ref, bool& later) {
 void CellCopy::visit_due(ShardId shard, DueIndex& index, std::vector<DueIndex::Ref>& refs,
                          const std::function<void(std::string_view key, std::string_view cell)>& visit) {
     records_.take_read();
-    const TriedLock lock(cells_.store().shard_lock(shard));
+    const std::unique_lock lock(cells_.store().shard_lock(shard), std::try_to_lock);
     if (!lock) return;
     std::erase_if(refs, [&](const DueIndex::Ref& ref) {
         bool later = false;
@@ -223,7 +161,7 @@ void CellCopy::visit_due(ShardId shard, DueIndex& index, std::vector<DueIndex::R
 }
 
 void CellCopy::unload_tombstones(ShardId shard, bool keeps_them) {
-    const TriedLock lock(cells_.store().shard_lock(shard));
+    const std::unique_lock lock(cells_.store().shard_lock(shard), std::try_to_lock);
     if (!lock) return;
     if (keeps_them) cells_.cluster().dues[shard].fresh.clear();
     cells_.unload_tombstones(shard);
@@ -237,7 +175,9 @@ CellCopy::Found CellCopy::find(SpaceId space, const KeyRef& key, ColdRecords::Ne
         if (found.state == Lookup::State::resident) return {Read::found, found.record->value()};
         const StoredRecord* const stored = records_.find(space, key, found.address, need);
         if (stored == nullptr) return {Read::later};
-        if (stored->key == key.bytes) return stored->value_damaged ? Found{} : Found{Read::found, stored->value, found.address};
+        if (stored->key == key.bytes && stored->value_damaged)
+            return {Read::absent, {}, found.address, stored};
+        if (stored->key == key.bytes) return {Read::found, stored->value, found.address};
         not_these.push_back(found.address);
     }
 }
@@ -270,7 +210,7 @@ ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell) {
     cell.clear();
     records_.take_read();
     const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
-    const TriedLock lock(cells_.store().shard_lock(key.shard()));
+    const std::unique_lock lock(cells_.store().shard_lock(key.shard()), std::try_to_lock);
     if (!lock) return Read::later;
     Found found = find(0, key, ColdRecords::Need::now);
     std::string whole;
@@ -313,7 +253,7 @@ bool CellCopy::merge(std::string_view name, std::string_view cell) {
     if (!must_borrow && !worker_.node.log_takes_more()) return false;
     if (worker_.is_above_maxmemory()) (void)worker_.make_room();  // the timer alone doesn't keep up with a join
     const KeyRef key = make_key_ref(name, store.hash_seed());
-    const TriedLock lock(store.shard_lock(key.shard()));
+    const std::unique_lock lock(store.shard_lock(key.shard()), std::try_to_lock);
     if (!lock) return false;
     if (MergeGuard(peers_.cluster, peers_.plans.topology()).refuses(name)) return true;
     std::vector<LogAddress> not_these;
@@ -361,27 +301,20 @@ bool CellCopy::merge(std::string_view name, std::string_view cell) {
     return true;
 }
 
-size_t CellCopy::forget_damaged(SlotId slot) {
+bool CellCopy::forget_damaged(std::string_view name) {
+    if (!worker_.node.log_takes_more()) return false;
+    records_.take_read();
     Store& store = cells_.store();
-    if (!worker_.node.log_takes_more()) return 0;
-    const TriedLock lock(store.shard_lock(shard_of(slot)));
-    if (!lock) return 0;
-    size_t forgotten = 0;
+    const KeyRef key = make_key_ref(name, store.hash_seed());
+    const std::unique_lock lock(store.shard_lock(key.shard()), std::try_to_lock);
+    if (!lock) return false;
+    const Found found = find(0, key, ColdRecords::Need::now);
+    if (found.damaged == nullptr) return false;
     store.begin(worker_.batch, worker_.now_ms);
-    (void)listings_.visit_cold(slot, std::nullopt,
-                               [&](const SlotListings::ColdKey& listed, LogAddress address) {
-                                   if (!listed.damaged) return;
-                                   StoredRecord damaged;
-                                   damaged.value_length = listed.value_length;
-                                   damaged.padded_size = listed.padded_size;
-                                   // One whose head can't be read either shows no key but "", under which it
-                                   // isn't found.
-                                   const KeyRef key = make_key_ref(listed.key, store.hash_seed());
-                                   if (key.slot == slot && cells_.lose(worker_.batch, key, address, damaged))
-                                       ++forgotten;
-                               });
+    const bool is_lost = cells_.lose(worker_.batch, key, found.address, *found.damaged);
     store.commit(worker_.batch);
-    return forgotten;
+    records_.drop(found.address);
+    return is_lost;
 }
 
 }  // namespace torc

@@ -15,7 +15,6 @@
 #include "keyspace/cells/cell_store.h"
 #include "node/leaderless/transfer/cold_records.h"
 #include "node/leaderless/transfer/slot_listings.h"
-#include "node/leaderless/transfer/slot_snapshots.h"
 #include "repl/merkle/exchange.h"
 
 namespace torc {
@@ -29,11 +28,10 @@ class CellCopy final : public ExchangeCopy {
     CellCopy(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler);
 
     const MerkleForest& forest() const override;
-    bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override;
-    bool list_range(KeyRange& range, std::vector<KeyDigest>& out) override;
-    void begin_comparison(SlotId slot) override { snapshots_.outdate(slot); }
-    /// True while a snapshot of one of the shard's slots is being read, which may take minutes.
-    bool is_listing(ShardId shard) const { return snapshots_.is_reading(shard); }
+    bool list(const KeyRange& range, std::vector<KeyDigest>& out) override;
+    void prepare_listing(SlotId slot) override { listings_.prepare(slot); }
+    void begin_comparison(SlotId slot) override { listings_.outdate(slot); }
+    SlotListings& listings() { return listings_; }
     /// Of a cell in pages beyond ClusterCore::most_light_weight(), the head.
     Read read(std::string_view key, std::string& cell) override;
     /// Whose cells merge() is given from here on: what stands behind a head is fetched from there.
@@ -46,14 +44,12 @@ class CellCopy final : public ExchangeCopy {
     void fetch(std::span<const std::string_view> keys) override;
     size_t max_item_bytes() const override;
 
-    /// Visits every key of a slot, with its cell's digest. False: later.
-    bool walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit);
     /// Makes the slot's leaves what its keys say: a record that turned unreadable on disk left its trace in
     /// them. False: later.
     bool correct_leaves(SlotId slot);
-    /// Drops the slot's cells whose value can't be read any more: for a node that isn't to keep them. Of the
-    /// records that walk() has just passed by; returns how many. What is in the way stays for the next time.
-    size_t forget_damaged(SlotId slot);
+    /// Drops the key's cell if its value can't be read any more: for a node that isn't to keep it. Returns
+    /// whether it did. The first call only has the record read.
+    bool forget_damaged(std::string_view name);
 
     /// Visits those of a shard's cells that `index` has called due and that can be had, and takes them off
     /// `refs`: they are in memory then, for the command that follows. The rest is on its way: call again.
@@ -71,21 +67,18 @@ class CellCopy final : public ExchangeCopy {
     static Store* worker_store(WorkerCore& worker);
     /// A record's value, in memory or as it was read, and then where it lies. The shard is locked.
     struct Found {
-        Read read = Read::absent;  // or damaged
+        Read read = Read::absent;  // also if it is `damaged`
         std::string_view value = {};
         LogAddress address = {};
+        const StoredRecord* damaged = nullptr;
     };
     Found find(SpaceId space, const KeyRef& key, ColdRecords::Need need);
     /// The same of each page of a head, by number; nothing while some are on their way.
     std::optional<std::vector<Found>> find_pages(const KeyRef& key, std::string_view head, ColdRecords::Need need);
     Read make_whole(const KeyRef& key, std::string_view head, std::string& whole);
     /// Into `out_`; nothing: later.
-    std::optional<Merged> join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped);
-    uint64_t hash_in_all_trees(SlotId slot) const;
-    /// `leaf`: nothing for all.
-    bool walk_locked(SlotId slot, std::optional<unsigned> leaf,
-                     const std::function<void(std::string_view key, uint64_t digest)>& visit,
-                     const std::function<void()>& at_end);
+    std::optional<Merged> join(const KeyRef& key, std::string_view local, const CellView& incoming,
+                               size_t& dropped);
     /// The cell that the reference stands for, in memory; null: there's none, or it's `later`.
     Record* due_record(const DueIndex::Ref& ref, bool& later);
 
@@ -95,7 +88,6 @@ class CellCopy final : public ExchangeCopy {
     CellStore cells_;
     ColdRecords records_;
     SlotListings listings_;
-    SlotSnapshots snapshots_;
     NodeId peer_ = 0;
     bool commands_wait_ = false;
     std::string out_;

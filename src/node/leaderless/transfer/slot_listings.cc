@@ -1,181 +1,148 @@
 #include "node/leaderless/transfer/slot_listings.h"
 
+#include <algorithm>
+#include <atomic>
+#include <mutex>
 #include <utility>
 
-#include "engine/table/table.h"
-#include "keyspace/keyspace.h"
-#include "repl/cell/cell.h"
+#include "base/check.h"
 
 namespace torc {
 namespace {
 
-/// The estimated memory of one key, including its share of the hash table.
-constexpr size_t kKeyBytes = sizeof(SlotListings::Keys::value_type) + 64;
-/// A listing may be evicted after the first of these idle times, and is dropped after the second. Callers
-/// retry at each tick.
-constexpr int64_t kLeftMs = 500;
-constexpr int64_t kListingKeptMs = 2000;
-
-SlotListings::ColdKey cold_key_of(const WalkedKey& key) {
-    const auto cell = CellView::parse(key.value);
-    return {std::string(key.key), cell ? cell->digest() : 0, !key.is_sound(), key.value_length,
-            static_cast<uint32_t>(key.padded_size)};
-}
+constexpr int64_t kBytesPerListedKey = 100;
 
 }  // namespace
 
+struct SlotListings::Taken {
+    enum class State : uint8_t { reading, complete, failed };
+
+    Taken(Store& store, SlotId of, uint64_t hash) : listing(store, of), slot(of), tree_hash(hash) {}
+    void read() { state.store(listing.read() ? State::complete : State::failed); }
+    bool is_reading() const { return state.load() == State::reading; }
+
+    SlotListing listing;  // the reading thread has it while is_reading()
+    const SlotId slot;
+    const uint64_t tree_hash;
+    std::atomic<State> state{State::reading};
+};
+
 SlotListings::~SlotListings() {
-    store_.count_bytes(-static_cast<int64_t>(bytes_));
+    store_.count_bytes(-(small_keys_ + large_keys_) * kBytesPerListedKey);
 }
 
-void SlotListings::resize(Listing& listing, size_t bytes) {
-    const int64_t change = static_cast<int64_t>(bytes) - static_cast<int64_t>(listing.bytes);
-    listing.bytes = bytes;
-    bytes_ += static_cast<size_t>(change);
-    store_.count_bytes(change);
-}
-
-bool SlotListings::drop_oldest(int64_t idle_ms) {
-    if (use_order_.empty()) return false;
-    const auto oldest = listings_.find(use_order_.front());
-    if (now_ms_ - oldest->second.used_ms < idle_ms) return false;
-    resize(oldest->second, 0);
-    incomplete_.erase(oldest->first);
-    listings_.erase(oldest);
-    use_order_.pop_front();
-    return true;
-}
-
-bool SlotListings::make_room(size_t bytes) {
-    while (!listings_.empty() && bytes_ + bytes > bound_)
-        if (!drop_oldest(kLeftMs)) return false;
-    return true;
-}
-
-const SlotListings::Listing* SlotListings::find(SlotId slot, std::span<const LogAddress> cold) {
-    static const Listing kNothing;
-    const ShardId shard = shard_of(slot);
-    const Table* const table = store_.table_reader(shard).get();  // the lock keeps it
-    const TableRun* const run = table == nullptr ? nullptr : table->run(slot, 0);
-    const uint64_t generation = run == nullptr ? 0 : store_.table_generation(shard);
-    const size_t table_keys = run == nullptr ? 0 : run->entries;
-    if (cold.empty() && generation == 0) return &kNothing;
-    auto at = listings_.find(slot);
-    if (at == listings_.end()) {
-        if (!make_room((cold.size() + table_keys) * kKeyBytes)) return nullptr;
-        at = listings_.try_emplace(slot).first;
-        at->second.in_use_order = use_order_.insert(use_order_.end(), slot);
+const SlotListing* SlotListings::find(SlotId slot) {
+    if (const auto found = kept_.find(slot); found != kept_.end()) {
+        Kept& kept = found->second;
+        if (kept.taken->is_reading()) return nullptr;
+        kept.used_ms = now_ms_;
+        if (!kept.is_outdated && kept.taken->state.load() == Taken::State::complete)
+            return &kept.taken->listing;
+        drop(slot);
     }
-    Listing& listing = at->second;
-    listing.used_ms = now_ms_;
-    use_order_.splice(use_order_.end(), use_order_, listing.in_use_order);
-    listing.wanted.clear();
-    for (const LogAddress address : cold)
-        if (!listing.keys.contains(address.units)) listing.wanted.push_back(address.units);
-    if (listing.in_table.generation != generation) {
-        listing.in_table = {};
-        const bool is_wanted = listing.wanted_table && listing.wanted_table->keys.generation == generation;
-        if (generation != 0 && !is_wanted) {
-            KeyCursor cursor(store_);
-            cursor.note_table(slot, slot + 1u);
-            listing.wanted_table = TableRead{slot, std::move(cursor), {generation, {}}};
-        }
+    if (is_current(slot)) return &in_memory_->listing;
+    const std::unique_lock lock(store_.shard_lock(shard_of(slot)), std::try_to_lock);
+    if (!lock) return nullptr;
+    if (const size_t keys = SlotListing::count_keys(store_, slot);
+        keys >= kLargeSlotKeys || !SlotListing::is_in_memory(store_, slot)) {
+        begin(slot, keys);
+        return nullptr;
     }
-    resize(listing, (listing.keys.size() + listing.wanted.size() + table_keys) * kKeyBytes);
-    if (listing.wanted.empty() && listing.in_table.generation == generation) {
-        listing.reads = 0;
-        return &listing;
-    }
-    incomplete_.insert(slot);
-    return nullptr;
+    in_memory_ = std::make_shared<Taken>(store_, slot, hash_in_all_trees(slot));
+    in_memory_->read();
+    return &in_memory_->listing;
 }
 
-bool SlotListings::lags(SlotId slot) const {
-    constexpr unsigned kMaxReads = 3;
-    const auto listing = listings_.find(slot);
-    return listing != listings_.end() && listing->second.reads >= kMaxReads;
+void SlotListings::prepare(SlotId slot) {
+    if (kept_.contains(slot) || !has_room(0)) return;
+    const std::unique_lock lock(store_.shard_lock(shard_of(slot)), std::try_to_lock);
+    if (!lock) return;
+    const size_t keys = SlotListing::count_keys(store_, slot);
+    if (keys < kLargeSlotKeys && !SlotListing::is_in_memory(store_, slot)) begin(slot, keys);
 }
 
-bool SlotListings::visit_cold(SlotId slot, std::optional<unsigned> leaf, const Visit& visit) {
-    std::vector<LogAddress> cold;
-    KeyCursor(store_).walk_index(slot, [&](const WalkedKey& key) {
-        if (key.record == nullptr) cold.push_back(key.address);
-    });
-    const Listing* const listing = find(slot, cold);
-    if (listing == nullptr) return false;
-    for (unsigned each = 0; each < kLeavesPerSlot; ++each)
-        if (leaf.value_or(each) == each)
-            for (const ColdKey& key : listing->in_table.by_leaf[each])
-                visit_if_current(slot, key, listing->keys, visit);
-    for (const LogAddress address : cold)
-        if (const ColdKey& key = listing->keys.at(address.units); !leaf || leaf_of_key(key.key) == *leaf)
-            visit(key, address);
-    return true;
+void SlotListings::outdate(SlotId slot) {
+    // A record may rot, and a table's damage may be forgotten, without a change to the trees.
+    constexpr int64_t kMaxReusedMs = 10'000;
+    const auto found = kept_.find(slot);
+    if (found == kept_.end()) return;
+    Kept& kept = found->second;
+    const bool is_unchanged = is_current(slot) && now_ms_ - kept.taken_ms < kMaxReusedMs;
+    if (kept.taken->is_reading())
+        kept.is_outdated |= !is_unchanged;
+    else if (!is_unchanged || kept.taken->listing.damage().has_lost_block)
+        drop(slot);
 }
 
-/// `logged` has all cold entries of the slot's index.
-void SlotListings::visit_if_current(SlotId slot, const ColdKey& key, const Keys& logged, const Visit& visit) {
-    const KeyRef ref = make_key_ref(key.key, slot, store_.hash_seed());
-    for (std::vector<LogAddress> of_others;;) {
-        const Lookup found = store_.lookup_except(0, ref, of_others);
-        if (found.state != Lookup::State::cold) return;
-        if (found.address.is_in_table()) return visit(key, found.address);
-        if (logged.at(found.address.units).key == key.key) return;
-        of_others.push_back(found.address);
-    }
+bool SlotListings::is_current(SlotId slot) const {
+    const auto found = kept_.find(slot);
+    const Taken* const taken = found == kept_.end() ? in_memory_.get() : found->second.taken.get();
+    return taken != nullptr && taken->slot == slot && taken->tree_hash == hash_in_all_trees(slot);
 }
 
-void SlotListings::read_table(TableRead& read) {
-    const auto result = read.cursor.read_noted([&](const WalkedKey& key) {
-        if (key.has_name()) read.keys.by_leaf[leaf_of_key(key.key)].push_back(cold_key_of(key));
-    });
-    if (!result) read.keys = {};
+bool SlotListings::is_reading(ShardId shard) const {
+    const auto first = kept_.lower_bound(static_cast<SlotId>(shard * kSlotsPerShard));
+    const auto end = kept_.lower_bound(static_cast<SlotId>((shard + 1u) * kSlotsPerShard));
+    return std::any_of(first, end, [](const auto& each) { return each.second.taken->is_reading(); });
 }
 
-void SlotListings::take_read() {
-    if (reading_->busy.load(std::memory_order_acquire)) return;
-    for (auto& [address, key] : reading_->keys) {
-        const auto listing = listings_.find(reading_->addresses[address]);
-        if (listing != listings_.end()) listing->second.keys.insert_or_assign(address, std::move(key));
-    }
-    for (TableRead& read : std::exchange(reading_->tables, {})) {
-        const auto listing = listings_.find(read.slot);
-        if (listing == listings_.end()) continue;
-        std::optional<TableRead>& wanted = listing->second.wanted_table;
-        if (wanted && wanted->keys.generation == read.keys.generation) wanted.reset();
-        listing->second.in_table = std::move(read.keys);
-    }
-    reading_->keys = {};
-    reading_->addresses.clear();
+uint64_t SlotListings::hash_in_all_trees(SlotId slot) const {
+    uint64_t hash = cluster_.forest.slot_hash(slot);
+    for (const auto& kind : cluster_.placement.kinds()) hash ^= kind->forest.slot_hash(slot);
+    return hash;
+}
+
+bool SlotListings::has_room(size_t keys) const {
+    constexpr int64_t kAlwaysFitting = 4, kMaxLargeKeys = 128 << 10;
+    if (keys >= kLargeSlotKeys) return large_slots_ < kAlwaysFitting || large_keys_ < kMaxLargeKeys;
+    return std::cmp_less_equal(small_keys_ * kBytesPerListedKey, bound_);
+}
+
+void SlotListings::begin(SlotId slot, size_t keys) {
+    if (!has_room(keys)) return;
+    in_memory_ = nullptr;
+    const auto taken = std::make_shared<Taken>(store_, slot, hash_in_all_trees(slot));
+    const bool is_new = kept_.try_emplace(slot, Kept{taken, keys, now_ms_, now_ms_}).second;
+    TORC_CHECK(is_new);
+    count(keys, +1);
+    if (keys < kLargeSlotKeys) return unread_.push_back(taken);
+    host_.run_blocking([taken] { taken->read(); });
+}
+
+void SlotListings::count(size_t keys, int sign) {
+    const int64_t change = sign * static_cast<int64_t>(keys);
+    (keys < kLargeSlotKeys ? small_keys_ : large_keys_) += change;
+    if (keys >= kLargeSlotKeys) large_slots_ += sign;
+    store_.count_bytes(change * kBytesPerListedKey);
+}
+
+void SlotListings::drop(SlotId slot) {
+    const Kept kept = std::move(kept_.extract(slot).mapped());
+    TORC_CHECK(!kept.taken->is_reading());  // its memory would no longer be counted
+    count(kept.keys, -1);
 }
 
 void SlotListings::read_on() {
-    if (reading_->busy.load(std::memory_order_acquire)) return;
-    take_read();
-    for (const SlotId slot : std::exchange(incomplete_, {})) {
-        Listing& listing = listings_.at(slot);
-        ++listing.reads;
-        for (const uint64_t address : std::exchange(listing.wanted, {}))
-            if (!listing.keys.contains(address)) reading_->addresses.emplace(address, slot);
-        if (auto wanted = std::exchange(listing.wanted_table, std::nullopt))
-            reading_->tables.push_back(std::move(*wanted));
-    }
-    if (reading_->addresses.empty() && reading_->tables.empty()) return;
-    reading_->busy.store(true, std::memory_order_relaxed);
-    host_.run_blocking([reading = reading_, &store = store_] {
-        const KeyCursor cursor(store);
-        const auto keep = [&](const WalkedKey& key) { reading->keys[key.address.units] = cold_key_of(key); };
-        // After a failed read the listing stays incomplete, and find() asks for the record again.
-        for (const auto& [address, slot] : reading->addresses) (void)cursor.read_record({address}, keep);
-        for (TableRead& read : reading->tables) read_table(read);
-        reading->busy.store(false, std::memory_order_release);
+    if (unread_.empty() || !being_read_.expired()) return;
+    auto batch = std::make_shared<Batch>(std::exchange(unread_, {}));
+    being_read_ = batch;
+    host_.run_blocking([batch = std::move(batch)] {
+        for (const auto& taken : *batch) taken->read();
     });
 }
 
 void SlotListings::age(int64_t now_ms) {
+    // Callers retry within 300 ms. A large listing must also last while the peer reads its own.
+    constexpr int64_t kSlowestKeysPerMs = 20, kLargeIdleMs = 1000;
+    const int64_t small_idle_ms = has_room(0) ? 2000 : 500;
     now_ms_ = now_ms;
+    in_memory_ = nullptr;
     read_on();
-    while (drop_oldest(kListingKeptMs)) {
+    for (auto next = kept_.begin(); next != kept_.end();) {
+        auto& [slot, kept] = *next++;
+        if (kept.taken->is_reading()) kept.used_ms = now_ms;
+        const int64_t large_idle_ms = kLargeIdleMs + static_cast<int64_t>(kept.keys) / kSlowestKeysPerMs;
+        if (now_ms - kept.used_ms > (kept.keys < kLargeSlotKeys ? small_idle_ms : large_idle_ms)) drop(slot);
     }
 }
 

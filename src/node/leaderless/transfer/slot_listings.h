@@ -1,108 +1,84 @@
-// Lists a slot's cold keys with the digests of their cells, for anti-entropy. The values are read on a thread
-// that may block, and dropped there. A table's part is read as one range.
+// Takes listings of slots for a worker, which may not wait, and keeps them between its requests.
 //
-// A slot is listed whole or not at all. At the memory bound, new listings wait until an old one is idle, but
-// one listing always fits. They count as the store's memory.
+//   slot                   is read                          is kept
+//   small, all in memory   at once                          until the next listing or tick
+//   small                  with others, one task at a time  within set_bound()
+//   large                  by a task of its own             four slots, or 131,072 keys if that is more
 //
-// Thread rule: its worker's thread. Calls that take a slot need its shard's lock.
+// Kept listings count as the store's memory, at about 100 bytes a key. At a bound, a new listing waits until
+// an old one is idle.
+//
+// Thread rule: its worker's thread, with no shard lock held unless a function says otherwise.
 #pragma once
 
-#include <array>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <list>
 #include <map>
 #include <memory>
-#include <optional>
-#include <set>
-#include <span>
-#include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "bus/worker_host.h"
-#include "engine/key_cursor.h"
-#include "repl/merkle/merkle.h"
+#include "keyspace/cluster_state/cluster_core.h"
+#include "node/leaderless/transfer/slot_listing.h"
 
 namespace torc {
 
 class SlotListings {
   public:
-    struct ColdKey {
-        std::string key;  // empty if the record's header is damaged
-        uint64_t digest = 0;
-        bool damaged = false;
-        uint32_t value_length = 0, padded_size = 0;
-    };
-    using Keys = std::unordered_map<uint64_t, ColdKey>;  // by log address
+    static constexpr size_t kLargeSlotKeys = 4096;
 
-    SlotListings(WorkerHost& host, Store& store) : host_(host), store_(store) {}
+    SlotListings(WorkerHost& host, Store& store, const ClusterCore& cluster)
+        : host_(host), store_(store), cluster_(cluster) {}
     ~SlotListings();
     SlotListings(const SlotListings&) = delete;
     SlotListings& operator=(const SlotListings&) = delete;
 
-    /// Bounds the memory of all listings.
+    /// The listings of small slots exceed this by at most one of them.
     void set_bound(size_t bytes) { bound_ = bytes; }
-    using Visit = std::function<void(const ColdKey& key, LogAddress address)>;
-    /// Visits the slot's keys that are on disk only, or those of one Merkle leaf. `visit` may erase its key.
-    /// Returns false, without a visit, if they haven't all been read yet.
-    bool visit_cold(SlotId slot, std::optional<unsigned> leaf, const Visit& visit);
-    /// True if several reads in a row haven't completed the slot's listing.
-    bool lags(SlotId slot) const;
-    /// These two work like those of ColdRecords.
-    void take_read();
+    /// Returns a complete listing, which is valid until the next call that isn't const. Null means that the
+    /// caller must ask again later: the shard is locked, there is no room, or the disk is still to be read.
+    const SlotListing* find(SlotId slot);
+    /// Begins the listing of a small slot that will be needed soon. It keeps no listing from becoming idle,
+    /// so a caller that waits for room doesn't hold any.
+    void prepare(SlotId slot);
+    /// From now on, the slot's listings show all writes that were made before this call.
+    void outdate(SlotId slot);
+    /// True if the slot hasn't changed since the listing that find() has just returned. The shard may be
+    /// locked.
+    bool is_current(SlotId slot) const;
+    bool is_reading(ShardId shard) const;
+    /// Starts to read the small listings that have been begun, unless others are being read.
     void read_on();
-    /// Drops idle listings. Call it at each tick.
+    /// Calls read_on(), and drops idle listings. Call it at each tick, with a monotonic time.
     void age(int64_t now_ms);
 
   private:
-    /// The slot's keys in one table. Some may have been replaced or deleted since.
-    struct TableKeys {
-        uint64_t generation = 0;
-        std::array<std::vector<ColdKey>, kLeavesPerSlot> by_leaf;
+    struct Taken;
+    struct Kept {
+        std::shared_ptr<Taken> taken;
+        size_t keys = 0;  // an estimate
+        int64_t taken_ms = 0, used_ms = 0;
+        bool is_outdated = false;
     };
-    struct TableRead {
-        SlotId slot = 0;
-        KeyCursor cursor;
-        TableKeys keys;  // generation 0 after a failure
-    };
-    struct Listing {
-        TableKeys in_table;
-        std::optional<TableRead> wanted_table;
-        Keys keys;
-        std::vector<uint64_t> wanted;  // to be read
-        unsigned reads = 0;            // since it was last complete
-        size_t bytes = 0;
-        int64_t used_ms = 0;
-        std::list<SlotId>::iterator in_use_order;
-    };
-    struct Reading {
-        std::atomic<bool> busy{false};
-        std::map<uint64_t, SlotId> addresses;  // in the order of the log, so that the disk reads forward
-        Keys keys;                             // only touched by the worker while not busy
-        std::vector<TableRead> tables;         // likewise
-    };
-    /// Returns null until all of the slot has been read.
-    const Listing* find(SlotId slot, std::span<const LogAddress> cold);
-    void visit_if_current(SlotId slot, const ColdKey& key, const Keys& logged, const Visit& visit);
-    static void read_table(TableRead& read);
-    bool make_room(size_t bytes);
-    /// Drops the least recently used listing, if it has been idle for that long. Returns whether it did.
-    bool drop_oldest(int64_t idle_ms);
-    void resize(Listing& listing, size_t bytes);
+    using Batch = std::vector<std::shared_ptr<Taken>>;
+
+    uint64_t hash_in_all_trees(SlotId slot) const;
+    bool has_room(size_t keys) const;
+    /// Begins a listing of that many keys if there is room. The shard is locked.
+    void begin(SlotId slot, size_t keys);
+    void count(size_t keys, int sign);
+    void drop(SlotId slot);
 
     WorkerHost& host_;
     Store& store_;
+    const ClusterCore& cluster_;
     size_t bound_ = 1 << 20;
-    size_t bytes_ = 0;
     int64_t now_ms_ = 0;
-    std::shared_ptr<Reading> reading_ = std::make_shared<Reading>();
-    std::unordered_map<SlotId, Listing> listings_;
-    // These two keep the cost of a call independent of the number of listings, which may reach kSlots.
-    std::list<SlotId> use_order_;  // least recently used first
-    std::set<SlotId> incomplete_;  // the listings that want something read
+    std::shared_ptr<Taken> in_memory_;  // never of a slot in `kept_`
+    std::map<SlotId, Kept> kept_;
+    int64_t small_keys_ = 0, large_keys_ = 0, large_slots_ = 0;
+    Batch unread_;
+    std::weak_ptr<Batch> being_read_;
 };
 
 }  // namespace torc

@@ -151,11 +151,8 @@ void HeldAccounting::keep() const {
     WorkerCore& worker = client_.worker;
     KeyspaceCounters::add(worker.counters.hits, lookups_.hits.load(std::memory_order_relaxed));
     KeyspaceCounters::add(worker.counters.misses, lookups_.misses.load(std::memory_order_relaxed));
-    std::string bytes;
-    trace_.contents.encode(bytes);
-    if (const std::optional<DecodedTrace> trace = decode_trace(bytes))
-        for (const TraceRecord& record : trace->records)
-            forward_accounting_cc::enter(worker, *client_.state, record);
+    trace_.contents.visit_records(
+        [&](const TraceRecord& record) { forward_accounting_cc::enter(worker, *client_.state, record); });
 }
 
 void account_abandoned(ClientCore& client, const ForwardedCommand& command) {

@@ -8,6 +8,7 @@
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/core/worker_core.h"
 #include "repl/merkle/exchange_message.h"
+#include "tests/keyspace/walks/failed_reads.h"
 #include "tests/node/cell_recount.h"
 #include "tests/node/cluster_fixture.h"
 
@@ -18,10 +19,10 @@ namespace {
 class MapCopy final : public ExchangeCopy {
   public:
     const MerkleForest& forest() const override { return forest_; }
-    bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override {
+    bool list(const KeyRange& range, std::vector<KeyDigest>& out) override {
         out.clear();
         for (const auto& [key, cell] : cells)
-            if (key_slot(key) == slot && leaf_of_key(key) == leaf) out.push_back({key, digest(cell)});
+            if (range.holds(key)) out.push_back({key, digest(cell)});
         return true;
     }
     Read read(std::string_view key, std::string& cell) override {
@@ -449,6 +450,47 @@ TEST_F(Sync, WhatIsForeignAndDamagedGoesAfterAllElse) {
     EXPECT_EQ(copies_[kC].cells.size(), 18u);
     EXPECT_EQ(node->core().store->stats().keys, 1u);
     EXPECT_EQ(cells.keys.load(), 1);  // it was read when it was written
+}
+
+TEST_F(Sync, ADamagedHintGoesFromATableToo) {
+    start_cluster({kB, kC, kD});
+    ring = *finish_move(*begin_leave(ring, self));
+    alive(kD, Liveness::suspect);
+    publish();
+    const std::string cell = cell_of("value-that-rots", 99, stamp_now());
+    feed(*link_of(kB, false), frame_of(MergeMessage{9, MergeReason::stand_in, change_of("k", cell)}));
+    Store& store = *node->core().store;
+    unload_to_log(store, "k");
+    rot("value-that-rots");
+    ASSERT_TRUE(store.merge_all(true));
+    ASSERT_NE(store.table_reader(shard_of_key("k")), nullptr);
+    ASSERT_EQ(store.stats().keys, 1u);
+    alive(kD);
+    publish();
+    run_ms(3000);
+    EXPECT_EQ(store.stats().keys, 0u);
+}
+
+// A message has room for only three of these values.
+TEST_F(Sync, LargeHintsOnDiskAreListedOnceAndNotForEachBatch) {
+    start_cluster({kB, kC, kD});
+    ring = *finish_move(*begin_leave(ring, self));
+    alive(kD, Liveness::suspect);
+    publish();
+    constexpr size_t kKeys = 60;
+    core().least_paged = 1 << 20;
+    for (size_t i = 0; i < kKeys; ++i) {
+        const std::string key = "{t}" + std::to_string(i);
+        const std::string cell = cell_of(std::string(100'000, 'v'), 99, stamp_now());
+        feed(*link_of(kB, false), frame_of(MergeMessage{9, MergeReason::stand_in, change_of(key, cell)}));
+        unload_to_log(*node->core().store, key);
+    }
+    alive(kD);
+    publish();
+    const uint64_t reads_before = disk->read_operations();
+    for (int i = 0; i < 200 && node->core().store->stats().keys != 0; ++i) run_ms(100);
+    EXPECT_EQ(copies_[kC].cells.size(), kKeys);
+    EXPECT_LT(disk->read_operations() - reads_before, 12 * kKeys);
 }
 
 // Found by seed 245 of the simulator: a drained node whose keys were on the disk gave up three a second, and

@@ -2,8 +2,6 @@
 
 #include <gmock/gmock.h>
 
-#include <map>
-
 #include "tests/node/cell_recount.h"
 #include "tests/node/cluster_fixture.h"
 
@@ -64,25 +62,9 @@ class Copies : public ClusterFixture {
             return merged;
         });
     }
-    bool walk(SlotId slot, std::map<std::string, uint64_t>& found) {
-        return turn_with([&] {
-            found.clear();
-            const bool all =
-                copy_->walk(slot, [&](std::string_view key, uint64_t digest) { found.emplace(key, digest); });
-            copy_->fetch({});
-            return all;
-        });
+    static KeyRange leaf_with(std::string_view key) {
+        return {key_slot(key), static_cast<uint8_t>(leaf_of_key(key)), 0, 0};
     }
-
-    bool list(KeyRange& range, std::vector<KeyDigest>& keys) {
-        return turn_with([&] {
-            const bool is_listed = copy_->list_range(range, keys);
-            copy_->fetch({});
-            return is_listed;
-        });
-    }
-    static KeyRange leaf_with(std::string_view key) { return {key_slot(key), static_cast<uint8_t>(leaf_of_key(key)), 0, 0}; }
-    static auto has_key(const std::string& key) { return testing::Contains(testing::Field(&KeyDigest::key, key)); }
 
     std::unique_ptr<CellCopy> copy_;
     std::string cold_;
@@ -111,54 +93,34 @@ TEST_F(Copies, ReadsAndJoinsWhatIsInMemory) {
     EXPECT_TRUE(merge("x", cell_of("v", 99, stamp_now(2 * StampClock::kAcceptAheadMs))));
     EXPECT_EQ(read("x", cell), ExchangeCopy::Read::absent);
     std::vector<KeyDigest> keys;
-    EXPECT_TRUE(copy_->list(key_slot("k"), leaf_of_key("k"), keys));
+    EXPECT_TRUE(copy_->list(leaf_with("k"), keys));
     EXPECT_EQ(keys, (std::vector<KeyDigest>{{"k", CellView::parse(theirs)->digest()}}));
-    EXPECT_TRUE(copy_->list(key_slot("k"), (leaf_of_key("k") + 1) % kLeavesPerSlot, keys));
-    EXPECT_TRUE(keys.empty());
+    for (unsigned i = 0; i < kRangeFanOut; ++i) {
+        const KeyRange part = leaf_with("k").child(i);
+        EXPECT_TRUE(copy_->list(part, keys));
+        EXPECT_EQ(keys.size(), part.holds("k") ? 1u : 0u);
+    }
     expect_recount(*node->core().store, core());
 }
 
-TEST_F(Copies, ASlotIsListedAlthoughItsKeysKeepLeavingMemory) {
+TEST_F(Copies, LeavesAreCorrectedOnlyByACurrentListing) {
     begin(200);
-    Connection& client = connect();
-    KeyRange range = leaf_with(cold_);
-    std::vector<KeyDigest> keys;
-    for (int attempt = 0; attempt < 6 && !list(range, keys); ++attempt) {
-        settle();
-        for (int i = 0; i < 100; ++i)
-            client("SET {t}new" + std::to_string(attempt * 100 + i) + " " + std::string(1000, 'v'));
-    }
-    EXPECT_THAT(keys, has_key(cold_));
-}
-
-TEST_F(Copies, ALargeSlotIsListedByRangeAndAnewForEachComparison) {
-    begin();
-    const std::string cell = cell_of("v", 99, stamp_now());
-    KeyRange part = leaf_with("{t}late").child(merkle_key_hash("{t}late") >> 54 & 63);
-    size_t in_part = 0;
-    for (size_t i = 0; i < SlotSnapshots::kLargeSlotKeys; ++i) {
-        ASSERT_TRUE(merge("{t}" + std::to_string(i), cell));
-        in_part += part.holds("{t}" + std::to_string(i)) ? 1 : 0;
-    }
+    const SlotId slot = key_slot("{t}");
     const auto compare = [&] {
         std::vector<KeyDigest> keys;
-        copy_->begin_comparison(part.slot);
-        EXPECT_FALSE(list(part, keys));
-        settle();
-        EXPECT_TRUE(list(part, keys));
-        return keys;
+        copy_->begin_comparison(slot);
+        EXPECT_FALSE(copy_->list(leaf_with(cold_), keys));
+        copy_->fetch({});
+        run_blocking(0);
+        EXPECT_TRUE(copy_->list(leaf_with(cold_), keys));
     };
-    EXPECT_EQ(compare().size(), in_part);
-    ASSERT_TRUE(merge("{t}late", cell));
-    EXPECT_FALSE(copy_->correct_leaves(part.slot));  // the snapshot lacks a key
-    core().forest.correct(part.slot, 0, 123);
-    EXPECT_THAT(compare(), has_key("{t}late"));
-    EXPECT_TRUE(copy_->correct_leaves(part.slot));
+    compare();
+    ASSERT_TRUE(merge("{t}late", cell_of("v", 99, stamp_now())));
+    EXPECT_FALSE(copy_->correct_leaves(slot));
+    core().forest.correct(slot, 0, 123);
+    compare();
+    EXPECT_TRUE(copy_->correct_leaves(slot));
     expect_recount(*node->core().store, core());
-
-    const uint64_t with_snapshot = node->core().store->used_bytes();
-    copy_->age_cold(60'000);
-    EXPECT_LT(node->core().store->used_bytes() + 400'000, with_snapshot);
 }
 
 TEST_F(Copies, ALockedShardIsForLater) {
@@ -166,15 +128,15 @@ TEST_F(Copies, ALockedShardIsForLater) {
     ShardLock& lock = node->core().store->shard_lock(shard_of_key("k"));
     ASSERT_TRUE(lock.try_lock());
     std::string cell;
-    std::map<std::string, uint64_t> found;
+    std::vector<KeyDigest> found;
     const std::string theirs = cell_of("v", 99, stamp_now());
     EXPECT_EQ(read("k", cell), ExchangeCopy::Read::later);
     EXPECT_FALSE(merge("k", theirs));
-    EXPECT_FALSE(walk(key_slot("k"), found));
+    EXPECT_FALSE(copy_->list(leaf_with("k"), found));
     EXPECT_FALSE(copy_->merge("{k}2", theirs));
     lock.unlock();
     EXPECT_TRUE(merge("k", theirs));
-    EXPECT_TRUE(walk(key_slot("k"), found));
+    EXPECT_TRUE(copy_->list(leaf_with("k"), found));
     EXPECT_EQ(found.size(), 1u);
 }
 
@@ -186,31 +148,10 @@ TEST_F(Copies, KeysOnDiskAreReadByTheNextCall) {
     run_blocking(0);
     EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::found);
     EXPECT_EQ(state(cold_), Lookup::State::cold);
-    std::map<std::string, uint64_t> found;
-    int tries = 0;
-    for (; !walk(key_slot("{t}"), found); ++tries) run_blocking(0);
-    EXPECT_EQ(tries, 1);
-    EXPECT_EQ(found.size(), 200u);
     const std::string theirs = cell_of("theirs", 99, stamp_now(100));
     EXPECT_TRUE(merge(cold_, theirs));
     EXPECT_EQ(state(cold_), Lookup::State::resident);
     expect_recount(*node->core().store, core());
-}
-
-// One slot after the other, each would cost a tick of all who walk.
-TEST_F(Copies, WhatIsWantedWhileTheDiskIsBeingReadIsReadNext) {
-    begin(200);
-    Connection& client = connect();
-    for (int i = 0; i < 100; ++i) client("SET {u}" + std::to_string(i) + " " + std::string(1000, 'v'));
-    std::map<std::string, uint64_t> found;
-    EXPECT_FALSE(walk(key_slot("{t}"), found));
-    EXPECT_FALSE(walk(key_slot("{u}"), found));
-    run_blocking(0);
-    EXPECT_TRUE(walk(key_slot("{t}"), found));
-    EXPECT_EQ(found.size(), 200u);
-    run_blocking(0);
-    EXPECT_TRUE(walk(key_slot("{u}"), found));
-    EXPECT_EQ(found.size(), 100u);
 }
 
 // Who was told "later" comes back after a tick or three; the ticks between may not undo what was read for
