@@ -1,6 +1,7 @@
 // The words that all parts share: sequence numbers, databases, slots, keys, types.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -29,8 +30,9 @@ struct KeyRef {
     ShardId shard() const { return shard_of(slot); }
 };
 
-/// What a value is. The numbers are on disk: never reuse one.
-/// `cell`: what a clustered node keeps instead of a bare value (repl/cell/cell.h); its own bytes say of what type.
+/// What a value is. The numbers are on disk: never reuse one. Each has a row in types/table/type_table.cc.
+/// `cell`: what a clustered node keeps instead of a bare value (repl/cell/cell.h); its own bytes say of what
+/// type.
 enum class ValueType : uint8_t {
     string = 0,
     list = 1,
@@ -44,24 +46,53 @@ enum class ValueType : uint8_t {
     bloom = 9,
 };
 
-/// The types that Redis has in modules. Such a value is a run of bytes that is stored, paged and replicated as a
-/// string is. Its first byte, the layout, names its type; so does that of its root, which has bit 0 set as well.
+inline constexpr uint8_t kFirstModuleType = 8, kFirstEscapedType = 10;
+/// Each module type has a bit among the 64 ACL categories.
+inline constexpr uint8_t kMaxTypeNumber = 50;
+/// The type of a value whose escape is malformed.
+inline constexpr auto kNoType = static_cast<ValueType>(255);
+
+/// The types that Redis has in modules. Such a value is a run of bytes that is stored, paged and replicated
+/// as a string is. The two highest bits of its first byte, the layout, name its type; so do those of its
+/// root, which has bit 0 set as well. With both bits set they are an escape: the type's number is then the
+/// value's second byte, and follows the other fields of a root.
 inline constexpr bool is_module_type(ValueType type) {
-    return type >= ValueType::json;
+    return static_cast<uint8_t>(type) >= kFirstModuleType;
+}
+inline constexpr bool is_escaped_type(ValueType type) {
+    return static_cast<uint8_t>(type) >= kFirstEscapedType;
 }
 inline constexpr char module_layout(ValueType type) {
-    return static_cast<char>((static_cast<unsigned>(type) - 7) << 6);
+    return static_cast<char>((is_escaped_type(type) ? 3 : static_cast<unsigned>(type) - 7) << 6);
 }
 inline constexpr char kJsonLayout = module_layout(ValueType::json);    // 0x40
 inline constexpr char kBloomLayout = module_layout(ValueType::bloom);  // 0x80
+inline constexpr size_t kStringRootBytes = 21;  // without the number of an escaped type
+
+/// The one or two bytes with which every whole value of a module type begins.
+class ModulePrefix {
+  public:
+    constexpr explicit ModulePrefix(ValueType type)
+        : bytes_{module_layout(type), static_cast<char>(type)}, size_(is_escaped_type(type) ? 2 : 1) {}
+    constexpr std::string_view bytes() const { return {bytes_, size_}; }
+
+  private:
+    char bytes_[2];
+    size_t size_;
+};
 
 /// Records in memory and tables have three bits for a type, and store 7 for all types from 7 on.
 inline constexpr uint8_t three_bit_type(ValueType type) {
     return is_module_type(type) ? 7 : static_cast<uint8_t>(type);
 }
-/// The type of a value that is stored as 7.
+/// The type of a value or root that is stored as 7. It may be a type of a later release, or kNoType.
 inline constexpr ValueType type_by_layout(std::string_view value) {
-    return static_cast<ValueType>(7 + (value.empty() ? 0 : static_cast<uint8_t>(value[0]) >> 6));
+    const unsigned layout = value.empty() ? 0 : static_cast<uint8_t>(value[0]);
+    const auto named = static_cast<ValueType>(7 + (layout >> 6));
+    if (!is_escaped_type(named)) return named;
+    const size_t at = (layout & 1) != 0 ? kStringRootBytes : 1;
+    const auto escaped = at < value.size() ? static_cast<ValueType>(value[at]) : kNoType;
+    return is_escaped_type(escaped) ? escaped : kNoType;
 }
 
 }  // namespace torc

@@ -128,8 +128,7 @@ enum CommandCategory : uint64_t {
     kCatConnection = 1ull << 18,
     kCatTransaction = 1ull << 19,
     kCatScripting = 1ull << 20,
-    kCatJson = 1ull << 21,
-    kCatBloom = 1ull << 22,
+    kCatFirstModule = 1ull << 21,  // this bit and the higher ones: server/built_in_modules.h
 };
 
 enum KeySpecFlag : uint32_t {

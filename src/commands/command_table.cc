@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "commands/families.h"
+#include "commands/server/built_in_modules.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -72,28 +73,28 @@ bool keys_of_spec(const KeySpec& spec, Args args, std::vector<KeyPosition>& out)
 }  // namespace
 
 CommandTable::CommandTable() {
-    for (const auto family :
-         {string_commands(),       counter_commands(),    lcs_commands(),          bitmap_commands(),
-          bitfield_commands(),     generic_commands(),    expire_commands(),       scan_commands(),
-          object_commands(),       copy_move_commands(),  dump_restore_commands(), wait_commands(),
-          connection_commands(),   client_commands(),     transaction_commands(),  server_commands(),
-          save_commands(),         info_commands(),       config_commands(),       command_commands(),
-          slowlog_commands(),      latency_commands(),    memory_commands(),       debug_commands(),
-          lolwut_commands(),       cluster_commands(),    scripting_commands(),    pubsub_commands(),
-          module_commands(),       acl_commands(),        torc_ring_commands(),    torc_data_commands(),
-          list_commands(),         list_pop_commands(),   hash_commands(),
-          hash_expiry_commands(),  set_commands(),   set_algebra_commands(),
-          zset_commands(),         zset_range_commands(), zset_pop_commands(),     zset_walk_commands(),
-          zset_algebra_commands(), geo_commands(),   hyperloglog_commands(),
-          function_commands(),     eval_commands(),         sort_commands(),
-          stream_commands(),       stream_read_commands(), stream_group_commands(), stream_claim_commands(),
-          bloom_commands(), bloom_chunk_commands(),
-          json_read_commands(),    json_write_commands(), json_edit_commands(),
-          bounded_counter_commands(), stream_producer_commands(), stream_release_commands(),
-          stream_info_commands(),  stream_reference_commands(), replication_commands(), stream_state_commands(),
-          compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands(),
-          hotkeys_commands(), torc_backup_commands(), migrate_commands()})
-        for (const CommandSpec& spec : family) all_.push_back(&spec);
+    const auto add = [this](std::initializer_list<std::span<const CommandSpec>> families) {
+        for (const auto family : families)
+            for (const CommandSpec& spec : family) all_.push_back(&spec);
+    };
+    add({string_commands(),      counter_commands(),     lcs_commands(),          bitmap_commands(),
+         bitfield_commands(),    generic_commands(),     expire_commands(),       scan_commands(),
+         object_commands(),      copy_move_commands(),   dump_restore_commands(), wait_commands(),
+         connection_commands(),  client_commands(),      transaction_commands(),  server_commands(),
+         save_commands(),        info_commands(),        config_commands(),       command_commands(),
+         slowlog_commands(),     latency_commands(),     memory_commands(),       debug_commands(),
+         lolwut_commands(),      cluster_commands(),     scripting_commands(),    pubsub_commands(),
+         module_commands(),      acl_commands(),         torc_ring_commands(),    torc_data_commands(),
+         list_commands(),        list_pop_commands(),    hash_commands(),         hash_expiry_commands(),
+         set_commands(),         set_algebra_commands(), zset_commands(),         zset_range_commands(),
+         zset_pop_commands(),    zset_walk_commands(),   zset_algebra_commands(), geo_commands(),
+         hyperloglog_commands(), function_commands(),    eval_commands(),         sort_commands(),
+         stream_commands(),      stream_read_commands(), stream_group_commands(), stream_claim_commands()});
+    for (const auto family : kModuleFamilies) add({family()});
+    add({bounded_counter_commands(), stream_producer_commands(), stream_release_commands(),
+         stream_info_commands(), stream_reference_commands(), replication_commands(), stream_state_commands(),
+         compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands(),
+         hotkeys_commands(), torc_backup_commands(), migrate_commands()});
     slots_.resize(std::bit_ceil(all_.size() * 4));
     const size_t mask = slots_.size() - 1;
     for (const CommandSpec* spec : all_) {

@@ -23,17 +23,13 @@ Siblings Keyspace::siblings(std::string_view key) {
     return found;
 }
 
-bool Keyspace::put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
-                            int64_t expire_at_ms) {
+bool Keyspace::put_resolved(std::string_view key, std::string_view token, ValueType type,
+                            std::string_view bytes, int64_t expire_at_ms) {
     if (token != kEmptyContext) return false;
-    put(key, ValueType::string, bytes, expire_at_ms);
-    return true;
-}
-
-bool Keyspace::put_resolved_as(std::string_view key, std::string_view token, ValueType, std::string_view bytes,
-                               int64_t expire_at_ms) {
-    if (token != kEmptyContext) return false;
-    put_module_value(*this, key, bytes, expire_at_ms);
+    if (type == ValueType::string)
+        put(key, type, bytes, expire_at_ms);
+    else
+        put_module_value(*this, key, bytes, expire_at_ms);
     return true;
 }
 

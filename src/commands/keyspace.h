@@ -133,13 +133,10 @@ class Keyspace {
     }
     /// The command pushes to the front of a list. Equal elements may hide that from a comparison.
     virtual void note_push_to_front() {}
-    /// Stores a value that replaces exactly what the token's reader saw. False, with nothing done, when it's
-    /// no token of siblings().
-    virtual bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
-                              int64_t expire_at_ms);
-    /// As put_resolved(), for the whole value of a module type.
-    virtual bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
-                                 int64_t expire_at_ms);
+    /// Stores a string, or a whole value of a module type, that replaces exactly what the token's reader saw.
+    /// False, with nothing done, when it's no token of siblings().
+    virtual bool put_resolved(std::string_view key, std::string_view token, ValueType type,
+                              std::string_view bytes, int64_t expire_at_ms);
 
     // ---- whole databases
     virtual unsigned db() const = 0;  // logical index of this face

@@ -24,7 +24,7 @@ inline std::string whole_bytes(std::string_view record, PageSet* pages) {
     return bytes.copy(0, bytes.size());
 }
 
-/// Replaces the key's value. The first of `bytes` names the type. A cluster chooses by itself when to use
+/// Replaces the key's value. The prefix of `bytes` names the type. A cluster chooses by itself when to use
 /// pages.
 inline void put_module_value(Keyspace& keys, std::string_view key, std::string_view bytes,
                              int64_t expire_at_ms) {

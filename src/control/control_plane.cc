@@ -279,6 +279,7 @@ void ControlPlane::tend_common_version() {
     cluster_.members_read_origins.store(version >= bus_since::kOrigins);
     for (const NodeId peer : version_gate_.take_peers_to_tell(state_.ring()))
         state_.links.send(peer, ControlFrame::databases_enabled, version_gate_.announcement());
+    cluster_.common_bus_version.store(version);
 }
 
 void ControlPlane::report_disk() {

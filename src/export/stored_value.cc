@@ -4,6 +4,7 @@
 #include "repl/paged/paged_cell.h"
 #include "types/hash/hash_value.h"
 #include "types/large_string.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -25,6 +26,7 @@ ShownValue::ShownValue(const CellView& cell, PageSet* all_pages)
 }
 
 std::optional<DumpedKey> dump_stored(const StoredKey& key, PageSet* pages, int64_t now_ms, bool compress) {
+    if (!has_type_row(key.type)) return std::nullopt;
     try {
         const Value value{key.type, key.value, key.expire_at_ms};
         return DumpedKey{dump_value(value, pages, now_ms, compress), expiry_of(key)};

@@ -46,8 +46,8 @@ struct DumpedKey {
     int64_t expire_at_ms = kNoExpiry;
 };
 
-/// `pages` is null if the record names none. Returns nothing when a page can't be read any more. Fields that
-/// have expired by `now_ms` are left out.
+/// `pages` is null if the record names none. Returns nothing when a page can't be read any more, or the
+/// type is unknown. Fields that have expired by `now_ms` are left out.
 std::optional<DumpedKey> dump_stored(const StoredKey& key, PageSet* pages, int64_t now_ms, bool compress);
 
 }  // namespace torc

@@ -7,6 +7,7 @@
 #include "rdb/json_payload.h"
 #include "rdb/value_extent.h"
 #include "resp/number.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -93,7 +94,10 @@ bool is_one_of(std::string_view name, std::initializer_list<std::string_view> na
 
 /// Arrays, vector sets, and the modules that Torc lacks, whose commands have a dot in their names.
 bool writes_lacking_type(std::string_view name) {
-    if (name.contains('.')) return !is_one_of(name.substr(0, name.find('.')), {"torc", "json", "bf"});
+    const std::string_view prefix = name.substr(0, name.find('.'));
+    const auto has_prefix = [prefix](const TypeRow& row) { return word_is(prefix, row.command_prefix); };
+    if (prefix != name)
+        return !word_is(prefix, "torc") && std::ranges::none_of(module_type_rows(), has_prefix);
     return is_one_of(name, {"ardel", "ardelrange", "arinsert", "armset", "arring", "arseek", "arset", "vadd",
                             "vrem", "vsetattr"});
 }

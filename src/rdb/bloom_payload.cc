@@ -1,10 +1,12 @@
 #include "rdb/bloom_payload.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
 #include "rdb/module_data.h"
 #include "rdb/paged_payload.h"
+#include "resp/command_text.h"
 #include "types/bloom/bloom_union.h"
 
 namespace torc {
@@ -110,6 +112,27 @@ void append_bloom_fields(std::string& out, std::string_view record, bool compres
         append_module_unsigned(out, layer.items);
         at += layer.bytes;
     }
+}
+
+ValuePiece bloom_piece(const PieceSource& value, uint64_t cursor) {
+    auto filter = BloomFilter::open(BloomBytes(value.record, value.pages));
+    if (filter && filter->parts() > 1) filter = unite_bloom_parts(*filter);
+    if (!filter) return {};
+    const auto chunk = [](uint64_t iterator, std::string_view bytes) {
+        ValuePiece piece{{}, iterator};
+        append_command(piece.bytes, {"BF.LOADCHUNK", std::to_string(iterator), bytes});
+        return piece;
+    };
+    if (cursor == 0) return chunk(1, encode_bloom_header(filter->shape()));
+    const uint64_t offset = cursor - 1;
+    uint64_t layer_end = 0;
+    for (const BloomLayer& layer : filter->shape().layers) {
+        layer_end += layer.bytes;
+        if (offset >= layer_end) continue;
+        const uint64_t end = std::min(layer_end, offset + kValuePieceBytes);
+        return chunk(end + 1, filter->bits(offset, end));
+    }
+    return {};
 }
 
 }  // namespace torc

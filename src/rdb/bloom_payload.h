@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "rdb/payload_codec.h"
+#include "rdb/value_pieces.h"
 #include "types/bloom/bloom_filter.h"
 #include "types/common/page_set.h"
 
@@ -37,5 +38,7 @@ bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes);
 /// Filters that have raced are united. A malformed value gives no fields, so it can't be restored.
 /// `pages` is null unless the record names them.
 void append_bloom_fields(std::string& out, std::string_view record, bool compress, PageSet* pages = nullptr);
+/// The cursor is the iterator of BF.SCANDUMP.
+ValuePiece bloom_piece(const PieceSource& value, uint64_t cursor);
 
 }  // namespace torc

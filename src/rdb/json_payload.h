@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "rdb/payload_codec.h"
+#include "rdb/value_pieces.h"
 #include "types/common/page_set.h"
 
 namespace torc {
@@ -27,5 +28,8 @@ bool read_json_fields(PayloadReader& in, unsigned version, std::string& bytes);
 /// Writes kJsonTextEncoding. A malformed stored form gives an empty text, which every reader refuses.
 /// `pages` is null unless the record names them.
 void append_json_fields(std::string& out, std::string_view record, bool compress, PageSet* pages);
+
+/// Fails with the sink's first error, or if the document is damaged.
+Result<void> send_json_pieces(const PieceSource& value, const PieceSink& sink);
 
 }  // namespace torc

@@ -1,46 +1,57 @@
 #include "rdb/module_payload.h"
 
 #include <algorithm>
-#include <span>
 
-#include "base/check.h"
 #include "rdb/json_payload.h"
 #include "rdb/module_data.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
-
-struct ModuleFormat {
-    ValueType type;
-    std::string_view name;
-    std::span<const unsigned> versions;  // of the encodings that are read
-    unsigned written_version;
-    /// Reads the fields before the end mark, and makes the whole value of them.
-    bool (*read)(PayloadReader& in, unsigned version, std::string& bytes);
-    void (*append)(std::string& out, std::string_view record, bool compress, PageSet* pages);
-};
 
 constexpr unsigned kJsonVersions[] = {kJsonNodeEncoding, kJsonIndexedEncoding, kJsonTextEncoding,
                                       kJsonCborEncoding};
 constexpr unsigned kBloomVersions[] = {kOldestBloomVersion, kNewestBloomVersion};
 
 constexpr ModuleFormat kModuleFormats[] = {
-    {ValueType::json, "ReJSON-RL", kJsonVersions, kJsonTextEncoding, read_json_fields, append_json_fields},
-    {ValueType::bloom, "MBbloom--", kBloomVersions, kNewestBloomVersion, read_bloom_fields,
-     append_bloom_fields},
+    {.type = ValueType::json,
+     .versions = kJsonVersions,
+     .written_version = kJsonTextEncoding,
+     .read = read_json_fields,
+     .append = append_json_fields,
+     .send_pieces = send_json_pieces},
+    {.type = ValueType::bloom,
+     .versions = kBloomVersions,
+     .written_version = kNewestBloomVersion,
+     .read = read_bloom_fields,
+     .append = append_bloom_fields,
+     .piece = bloom_piece,
+     .is_unsupported = has_narrow_bloom_hashes},
 };
 
-const ModuleFormat* module_format(uint64_t id) {
-    for (const ModuleFormat& format : kModuleFormats)
-        for (const unsigned version : format.versions)
-            if (id == module_type_id(format.name, version)) return &format;
-    return nullptr;
+/// Reads up to the type's fields. Returns 0 if the payload has no module value.
+uint64_t read_module_id(PayloadReader& in, std::string_view payload) {
+    return read_payload_type(in, dialect_of_payload(payload)) == kModuleType ? in.length() : 0;
 }
 
 }  // namespace
 
-bool can_read_module(uint64_t id) {
-    return module_format(id) != nullptr;
+const ModuleFormat* module_format_of(ValueType type) {
+    const auto* const format = std::ranges::find(kModuleFormats, type, &ModuleFormat::type);
+    return format == std::ranges::end(kModuleFormats) ? nullptr : format;
+}
+
+const ModuleFormat* module_format(uint64_t id) {
+    for (const ModuleFormat& format : kModuleFormats)
+        for (const unsigned version : format.versions)
+            if (id == module_type_id(type_row(format.type).name, version)) return &format;
+    return nullptr;
+}
+
+const ModuleFormat* module_format_in(std::string_view payload) {
+    if (payload.size() <= kPayloadFooterBytes) return nullptr;
+    PayloadReader in(payload);
+    return module_format(read_module_id(in, payload));
 }
 
 bool read_module_value(PayloadReader& in, RestoredValue& value) {
@@ -53,8 +64,7 @@ bool read_module_value(PayloadReader& in, RestoredValue& value) {
 
 std::optional<PackedBloom> packed_bloom_in(std::string_view payload) {
     PayloadReader in(payload.substr(0, payload.size() - kPayloadFooterBytes));
-    if (read_payload_type(in, dialect_of_payload(payload)) != kModuleType) return std::nullopt;
-    const uint64_t id = in.length();
+    const uint64_t id = read_module_id(in, payload);
     const ModuleFormat* const format = module_format(id);
     if (format == nullptr || format->type != ValueType::bloom) return std::nullopt;
     auto packed = PackedBloom::read(in, module_type_version(id));
@@ -63,11 +73,13 @@ std::optional<PackedBloom> packed_bloom_in(std::string_view payload) {
 }
 
 std::string dump_module_value(std::string_view record, bool compress, PageSet* pages) {
-    const auto* const format = std::ranges::find(kModuleFormats, type_by_layout(record), &ModuleFormat::type);
-    TORC_CHECK(format != std::ranges::end(kModuleFormats));
     std::string out(1, static_cast<char>(kModuleType));
-    append_length(out, module_type_id(format->name, format->written_version));
-    format->append(out, record, compress, pages);
+    if (const ModuleFormat* const format = module_format_of(type_by_layout(record))) {
+        append_length(out, module_type_id(type_row(format->type).name, format->written_version));
+        format->append(out, record, compress, pages);
+    } else {
+        append_length(out, module_type_id("unknown--", 0));
+    }
     append_module_end(out);
     append_payload_footer(out);
     return out;

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 
-#include "rdb/bloom_payload.h"
 #include "rdb/module_data.h"
 #include "rdb/module_payload.h"
 #include "rdb/stream_payload.h"
@@ -87,8 +86,10 @@ std::string lacking_type_name(uint8_t type, std::string_view value) {
     if (type == kModuleType) {
         PayloadReader in(value);
         const uint64_t id = in.length();
-        const std::string name = module_type_name(id);
-        return can_read_module(id) && !(name == "MBbloom--" && has_narrow_bloom_hashes(in)) ? "" : name;
+        const ModuleFormat* const format = module_format(id);
+        const bool is_lacking =
+            format == nullptr || (format->is_unsupported != nullptr && format->is_unsupported(in));
+        return is_lacking ? module_type_name(id) : "";
     }
     return type == kArrayType ? "array" : "";
 }

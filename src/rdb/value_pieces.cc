@@ -6,110 +6,19 @@
 #include <utility>
 #include <vector>
 
+#include "rdb/module_payload.h"
 #include "rdb/stream_payload.h"
 #include "resp/command_text.h"
-#include "types/bloom/bloom_filter.h"
-#include "types/bloom/bloom_union.h"
 #include "types/hash/hash_value.h"
 #include "types/hash/set_value.h"
-#include "types/json/json_document.h"
 #include "types/large_string.h"
 #include "types/list/list_value.h"
+#include "types/table/type_table.h"
 #include "types/zset/zset_value.h"
 
 namespace torc {
 namespace {
 namespace value_pieces_cc {
-
-// ---- JSON documents
-//
-// A large array or object is created empty and then filled. A string stays whole, and so does an object with
-// a name that servers may read differently in a path.
-
-class JsonSplitter {
-  public:
-    JsonSplitter(JsonDocument& document, const PieceSink& sink) : document_(document), sink_(sink) {}
-
-    Result<void> run() {
-        set("$", document_.root(), 0);
-        return outcome_;
-    }
-
-  private:
-    /// Estimates the length of the item's text, but stops counting beyond a piece.
-    size_t weigh(JsonItem item, size_t depth) {
-        check_stored_json_depth(depth);
-        if (!is_json_reference(item)) return item.size();
-        if (!is_json_container(json_kind(item))) return document_.size_of(item);
-        size_t bytes = 0;
-        for (JsonChildren child(document_, item); bytes <= kValuePieceBytes && child.next();)
-            bytes += child.name().size() + weigh(child.item(), depth + 1);
-        return bytes;
-    }
-
-    bool should_split(JsonItem item, size_t depth) {
-        if (!is_json_container(json_kind(item)) || weigh(item, depth) <= kValuePieceBytes) return false;
-        if (json_kind(item) == JsonKind::array) return true;
-        for (JsonChildren member(document_, item); member.next();)
-            if (json_contents(member.name()).empty() || member.name().contains('\\')) return false;
-        return true;
-    }
-
-    std::string text_of(JsonItem item) {
-        std::string text;
-        document_.append_text(text, item);
-        return text;
-    }
-
-    void set(const std::string& path, JsonItem item, size_t depth) {
-        if (!should_split(item, depth)) return send({"JSON.SET", path, text_of(item)});
-        const bool is_array = json_kind(item) == JsonKind::array;
-        send({"JSON.SET", path, is_array ? "[]" : "{}"});
-        if (is_array) return fill_array(path, item, depth);
-        for (JsonChildren member(document_, item); outcome_ && member.next();)
-            set(fmt::format("{}[{}]", path, member.name()), member.item(), depth + 1);
-    }
-
-    void fill_array(const std::string& path, JsonItem array, size_t depth) {
-        std::vector<std::string> words = {"JSON.ARRAPPEND", path};
-        size_t bytes = 0;
-        for (JsonChildren element(document_, array); outcome_ && element.next();) {
-            const bool is_split = should_split(element.item(), depth + 1);
-            bytes +=
-                words.emplace_back(is_split ? "null" : text_of(element.item())).size() + sizeof(std::string);
-            if (!is_split && bytes < kValuePieceBytes) continue;
-            send(words);
-            words.resize(2);
-            bytes = 0;
-            if (is_split) set(fmt::format("{}[{}]", path, element.index()), element.item(), depth + 1);
-        }
-        if (bytes != 0) send(words);
-    }
-
-    void send(const std::vector<std::string>& words) {
-        std::string command;
-        append_command(command, words);
-        if (outcome_) outcome_ = sink_(command);
-    }
-
-    JsonDocument& document_;
-    const PieceSink& sink_;
-    Result<void> outcome_;
-};
-
-/// Fails with the sink's first error, or if the document is damaged.
-Result<void> send_json_pieces(const PieceSource& value, const PieceSink& sink) {
-    try {
-        JsonDocument document(value.record, value.pages);
-        // Each level of nesting weighs its contents again.
-        document.budget().allow_for(document.stored_bytes() * kMaxJsonDepth);
-        return JsonSplitter(document, sink).run();
-    } catch (const JsonError& error) {
-        return fail(ErrorKind::corrupt, error.reply);
-    }
-}
-
-// ---- the other types
 
 constexpr uint64_t kScanCount = 8;  // small, because elements may be large
 
@@ -208,28 +117,6 @@ ValuePiece stream_piece(const StreamValue& stream, uint64_t cursor) {
     return {std::move(commands), cursor};
 }
 
-/// The cursor is the iterator of BF.SCANDUMP.
-ValuePiece bloom_piece(const PieceSource& value, uint64_t cursor) {
-    auto filter = BloomFilter::open(BloomBytes(value.record, value.pages));
-    if (filter && filter->parts() > 1) filter = unite_bloom_parts(*filter);
-    if (!filter) return {};
-    const auto chunk = [](uint64_t iterator, std::string_view bytes) {
-        ValuePiece piece{{}, iterator};
-        append_command(piece.bytes, {"BF.LOADCHUNK", std::to_string(iterator), bytes});
-        return piece;
-    };
-    if (cursor == 0) return chunk(1, encode_bloom_header(filter->shape()));
-    const uint64_t offset = cursor - 1;
-    uint64_t layer_end = 0;
-    for (const BloomLayer& layer : filter->shape().layers) {
-        layer_end += layer.bytes;
-        if (offset >= layer_end) continue;
-        const uint64_t end = std::min(layer_end, offset + kValuePieceBytes);
-        return chunk(end + 1, filter->bits(offset, end));
-    }
-    return {};
-}
-
 ValuePiece stored_bytes(const PieceSource& value, uint64_t offset) {
     const bool is_paged = value.pages != nullptr;
     const uint64_t size = is_paged ? LargeString(*value.pages, value.record).size() : value.record.size();
@@ -243,6 +130,11 @@ ValuePiece stored_bytes(const PieceSource& value, uint64_t offset) {
 }  // namespace value_pieces_cc
 }  // namespace
 
+bool has_stored_pieces(ValueType type) {
+    const ModuleFormat* const format = module_format_of(type);
+    return format != nullptr && format->piece == nullptr;
+}
+
 ValuePiece value_piece(const PieceSource& value, uint64_t cursor) {
     using namespace value_pieces_cc;
     const auto& [type, record, pages, now_ms] = value;
@@ -251,16 +143,18 @@ ValuePiece value_piece(const PieceSource& value, uint64_t cursor) {
     if (type == ValueType::set) return set_piece(SetValue(record, pages), cursor);
     if (type == ValueType::hash) return hash_piece(HashValue(record, now_ms, pages), cursor);
     if (type == ValueType::stream) return stream_piece(StreamValue(record, pages), cursor);
-    if (type == ValueType::bloom) return bloom_piece(value, cursor);
+    const ModuleFormat* const format = module_format_of(type);
+    if (format != nullptr && format->piece != nullptr) return format->piece(value, cursor);
     ValuePiece part = stored_bytes(value, cursor);
-    if (type == ValueType::json) return part;
+    if (is_module_type(type)) return part;
     ValuePiece piece{{}, part.next_cursor};
     append_command(piece.bytes, {"APPEND", part.bytes});
     return piece;
 }
 
 Result<void> send_value_pieces(const PieceSource& value, const PieceSink& sink) {
-    if (value.type == ValueType::json) return value_pieces_cc::send_json_pieces(value, sink);
+    if (!has_type_row(value.type)) return fail(ErrorKind::refused, std::string(kUnknownTypeError));
+    if (has_stored_pieces(value.type)) return module_format_of(value.type)->send_pieces(value, sink);
     ValuePiece piece;
     do {
         piece = value_piece(value, piece.next_cursor);

@@ -32,8 +32,10 @@ struct ValuePiece {
     uint64_t next_cursor = 0;  // 0 after the last piece
 };
 
-/// The first cursor is 0, and any number is safe to pass. A JSON document has no cheap cursor, so its pieces
-/// are parts of its stored form instead, which send_value_pieces() takes once they are joined.
+/// True for a module type without a cheap cursor, such as JSON. Its pieces are parts of its stored form,
+/// which send_value_pieces() takes once they are joined.
+bool has_stored_pieces(ValueType type);
+/// The first cursor is 0, and any number is safe to pass.
 ValuePiece value_piece(const PieceSource& value, uint64_t cursor);
 
 using PieceSink = std::function<Result<void>(std::string_view commands)>;

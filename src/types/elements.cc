@@ -195,10 +195,7 @@ std::string record_of_elements(ValueType type, std::span<const Element> elements
             return list_record(elements, outgrown);
         case ValueType::stream:
             return stream_record(elements);
-        case ValueType::string:
-        case ValueType::cell:
-        case ValueType::json:
-        case ValueType::bloom:
+        default:
             break;
     }
     TORC_CHECK(!"not a collection");

@@ -10,23 +10,40 @@
 namespace torc {
 namespace {
 
-constexpr size_t kRecordBytes = 21;
 constexpr uint64_t kFetchedAhead = 256;  // pages
+
+constexpr size_t root_bytes(ValueType type) {
+    return kStringRootBytes + (is_escaped_type(type) ? 1 : 0);
+}
+
+/// Checks every number that a type may get, with the bytes of a whole value and those of
+/// LargeString::record().
+constexpr bool module_types_survive_round_trip() {
+    for (uint8_t number = kFirstModuleType; number <= kMaxTypeNumber; ++number) {
+        const auto type = static_cast<ValueType>(number);
+        char root[kStringRootBytes + 1] = {static_cast<char>(module_layout(type) | 1)};
+        root[kStringRootBytes] = static_cast<char>(type);
+        if (three_bit_type(type) != 7 || type_by_layout(ModulePrefix(type).bytes()) != type ||
+            type_by_layout({root, root_bytes(type)}) != type)
+            return false;
+    }
+    return true;
+}
+static_assert(module_types_survive_round_trip());
 
 }  // namespace
 
 LargeString::LargeString(PageSet& pages, std::string_view record, size_t page_bytes)
-    : pages_(&pages), page_bytes_(page_bytes) {
-    TORC_CHECK(record.size() == kRecordBytes);
+    : pages_(&pages), page_bytes_(page_bytes), type_(type_by_layout(record)) {
+    TORC_CHECK(record.size() == root_bytes(type_));
     bound_ = load_le<PageNumber>(record.data() + 9);
     size_ = load_le<uint64_t>(record.data() + 13);
     if (is_in_one_page(record)) page_bytes_ = size_;
-    module_layout_ = module_layout(type_by_layout(record));
 }
 
 LargeString LargeString::of_type(PageSet& pages, ValueType type) {
     LargeString text(pages);
-    if (is_module_type(type)) text.module_layout_ = module_layout(type);
+    if (is_module_type(type)) text.type_ = type;
     return text;
 }
 
@@ -54,10 +71,11 @@ void LargeString::update_one_page(PageSet& pages, std::string_view bytes) {
 }
 
 std::string LargeString::record() const {
-    std::string record(1, static_cast<char>(module_layout_ | 1));
+    std::string record(1, static_cast<char>(module_layout(type_) | 1));
     append_le(record, pages_->collection());
     append_le(record, bound_);
     append_le(record, size_);
+    if (is_escaped_type(type_)) record += static_cast<char>(type_);
     return record;
 }
 

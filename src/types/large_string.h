@@ -2,7 +2,7 @@
 // kPageBytes on. A page that is shorter than its part goes on with zeros, so a bit far behind the end costs
 // little.
 //
-//   record   [layout 1][collection 8][pages 4][length 8]
+//   record   [layout 1][collection 8][pages 4][length 8][type 1, only if it is escaped]
 //
 // APPEND, SETRANGE, SETBIT and BITFIELD create such strings. SET stores one record of any size. A string
 // shrinks only by being replaced.
@@ -10,7 +10,7 @@
 // With bit 1 of the layout, page 0 holds the whole string, which is read without a copy and keeps its length.
 // A change of its expiry, or of a few registers of a HyperLogLog, then logs little.
 //
-// A large value of a module type is such a string too. The two highest bits of its layout name the type.
+// A large value of a module type is such a string too. Its record names the type (base/types.h).
 #pragma once
 
 #include <algorithm>
@@ -85,7 +85,7 @@ class LargeString {
     size_t page_bytes_;
     PageNumber bound_ = 0;
     uint64_t size_ = 0;
-    char module_layout_ = 0;
+    ValueType type_ = kLargeString;
 };
 
 }  // namespace torc

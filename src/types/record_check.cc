@@ -264,13 +264,9 @@ bool is_sound_record(ValueType type, std::string_view record) {
                    load_le<uint32_t>(record.data() + 1) != 0;
         case ValueType::stream:
             return is_sound_stream(record);
-        case ValueType::string:
-        case ValueType::cell:
-        case ValueType::json:
-        case ValueType::bloom:
-            break;
+        default:
+            return false;
     }
-    return false;
 }
 
 }  // namespace torc

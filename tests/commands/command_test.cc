@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "commands/command_table.h"
+#include "commands/server/built_in_modules.h"
 
 namespace torc {
 namespace {

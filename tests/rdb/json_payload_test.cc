@@ -47,7 +47,7 @@ TEST(JsonPayload, ReadsEachEncoding) {
     for (const std::string& bad :
          {payload(3, "[1"), payload(2, "1"), payload(4, "\xa1\x01\x01"), payload(5, "1")})
         EXPECT_EQ(restored(bad), "refused");
-    EXPECT_FALSE(can_read_module(module_type_id("ReJSON-RL", 5)));
+    EXPECT_FALSE(module_format(module_type_id("ReJSON-RL", 5)));
 }
 
 std::string restored_nodes(std::string_view fields) {
@@ -74,7 +74,7 @@ TEST(JsonPayload, ReadsTheNodesOfRedisJson1) {
     for (int i = 0; i < 600; ++i) deep += array + "\x02\x01";
     EXPECT_EQ(restored_nodes(deep + null), "refused");
     EXPECT_EQ(restored_nodes("\x02\x03"), "refused");
-    EXPECT_FALSE(can_read_module(module_type_id("ReJSON-RL", 1)));
+    EXPECT_FALSE(module_format(module_type_id("ReJSON-RL", 1)));
 }
 
 TEST(JsonCbor, ScalarsAndTypedArrays) {

@@ -6,6 +6,7 @@
 
 #include "base/config/consistency.h"
 #include "base/config/directive.h"
+#include "base/config/module_lines.h"
 
 namespace torc {
 namespace {
@@ -457,7 +458,7 @@ struct Refused {
     std::string_view why;
 };
 constexpr Refused kRefused[] = {
-    {"loadmodule", "Torc loads no modules, and has only JSON and Bloom filters built in; remove the line"},
+    {"loadmodule", kOtherModuleRefusal},
 };
 
 /// Of older versions of Redis, which its later ones pass over as well.

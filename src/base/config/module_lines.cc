@@ -12,9 +12,6 @@ namespace torc {
 namespace {
 namespace module_lines_cc {
 
-constexpr std::string_view kModules[] = {"rejson",     "redisjson", "json",
-                                         "redisbloom", "rebloom",   "valkey_bloom"};
-
 /// On a command line, the path and the arguments may come as one word.
 std::vector<std::string> path_and_arguments(const ConfigLine& line) {
     if (line.source.empty() && line.words.size() == 2 && !line.words[1].ends_with(".so"))
@@ -36,7 +33,7 @@ bool loads_built_in_module(const ConfigLine& line) {
     if (!word_is(line.words[0], "loadmodule")) return false;
     const std::vector<std::string> words = module_lines_cc::path_and_arguments(line);
     return !words.empty() &&
-           std::ranges::count(module_lines_cc::kModules, module_lines_cc::module_in(words[0])) != 0;
+           std::ranges::count(kBuiltInModuleFiles, module_lines_cc::module_in(words[0])) != 0;
 }
 
 Result<std::vector<ConfigLine>> module_arguments(const ConfigLine& line) {

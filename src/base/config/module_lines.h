@@ -3,12 +3,18 @@
 // name of its file, which needn't exist.
 #pragma once
 
+#include <string_view>
 #include <vector>
 
 #include "base/config/config_file.h"
 #include "base/result.h"
 
 namespace torc {
+
+inline constexpr std::string_view kBuiltInModuleFiles[] = {"rejson",     "redisjson", "json",
+                                                           "redisbloom", "rebloom",   "valkey_bloom"};
+inline constexpr std::string_view kOtherModuleRefusal =
+    "Torc loads no modules, and has only JSON and Bloom filters built in; remove the line";
 
 bool loads_built_in_module(const ConfigLine& line);
 

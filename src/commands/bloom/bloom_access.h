@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "commands/call.h"
+#include "commands/server/built_in_modules.h"
 #include "rdb/bloom_payload.h"
 #include "types/bloom/bloom_filter.h"
 

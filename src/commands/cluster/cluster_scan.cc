@@ -10,7 +10,7 @@
 
 #include "cluster/wire/slots.h"
 #include "commands/keys/scanned_keys.h"
-#include "commands/keys/type_name.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -51,9 +51,9 @@ std::optional<SlotId> slot_of_pattern(std::string_view pattern, const Colocation
 }
 
 bool is_type_name(std::string_view word) {
-    using enum ValueType;
-    return std::ranges::any_of(std::array{string, list, set, zset, hash, stream, json, bloom},
-                               [word](ValueType type) { return word_is(type_name(type), word); });
+    return std::ranges::any_of(type_rows(), [word](const TypeRow& row) {
+        return row.type != ValueType::cell && word_is(row.name, word);
+    });
 }
 
 std::optional<uint64_t> number_of_cursor(std::string_view cursor) {

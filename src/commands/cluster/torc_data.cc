@@ -1,14 +1,15 @@
 // TORC.GET, TORC.SET, TORC.SIBLINGS: the values that raced writes leave beside each other, for clients that
 // resolve them by themselves. TORC.WITH: one command at other consistency levels. On a node without a cluster
-// a key has one value and an empty context. The value of a JSON document is its text.
+// a key has one value and an empty context. A value of a module type is shown as its text.
 #include "commands/call.h"
 #include "commands/cluster/torc_with.h"
 #include "commands/command_table.h"
 #include "commands/effects/replica_feed.h"
+#include "commands/errors.h"
 #include "commands/families.h"
-#include "commands/json/json_access.h"
 #include "commands/keys/expiry_argument.h"
 #include "commands/large_values.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -18,20 +19,24 @@ namespace torc_data_cc {
 std::optional<ValueType> type_with_siblings(Call& call, std::string_view key) {
     const auto value = look_without_bytes(call.keys, key, Keyspace::kNoTrace);
     const ValueType type = value ? value->type : ValueType::string;
-    if (type == ValueType::string || type == ValueType::json) return type;
+    if (type_row(type).shows_siblings()) return type;
     call.reply.error(errors::kWrongType);
     return std::nullopt;
 }
 
 void get(Call& call) {
     if (!type_with_siblings(call, call.args[1])) return;
-    const Siblings found = call.keys.siblings(call.args[1]);
+    Siblings found = call.keys.siblings(call.args[1]);
+    for (size_t i = 0; i < found.types.size(); ++i) {
+        const TextForm* const form = type_row(found.types[i]).text;
+        if (form == nullptr) continue;
+        auto text = form->to_text(found.values[i]);
+        if (!text) return call.reply.error(text.error().message);
+        found.values[i] = *std::move(text);
+    }
     call.reply.array(1 + found.values.size());
     call.reply.bulk(found.token);
-    for (size_t i = 0; i < found.values.size(); ++i) {
-        const bool is_json = i < found.types.size() && found.types[i] == ValueType::json;
-        is_json ? call.reply.bulk(text_of_stored_json(found.values[i])) : call.reply.bulk(found.values[i]);
-    }
+    for (const std::string& value : found.values) call.reply.bulk(value);
 }
 
 void siblings(Call& call) {
@@ -53,11 +58,11 @@ void set(Call& call) {
     const std::string_view key = call.args[1], token = call.args[4];
     const auto type = type_with_siblings(call, key);
     if (!type) return;
-    const bool is_put =
-        type == ValueType::json
-            ? call.keys.put_resolved_as(key, token, *type, stored_json(json_argument(call.args[2])), expire_at_ms)
-            : call.keys.put_resolved(key, token, call.args[2], expire_at_ms);
-    if (!is_put)
+    const TextForm* const form = type_row(*type).text;
+    const auto stored = form != nullptr ? form->from_text(call.args[2]) : Result<std::string>();
+    if (!stored) return call.reply.error(stored.error().message);
+    const std::string_view bytes = form != nullptr ? std::string_view(*stored) : call.args[2];
+    if (!call.keys.put_resolved(key, token, *type, bytes, expire_at_ms))
         return call.reply.error("ERR invalid context token: it must be one that TORC.GET gave for this key");
     call.reply.ok();
 }
@@ -91,10 +96,10 @@ constexpr KeySpec kUnknowable[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate | 
 constexpr uint64_t kReadFast = kCatRead | kCatString | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    {"torc.get", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kReads, json_command<get>},
-    blind<Blindness::overwrites>(on_write(
-        {"torc.set", -5, kWrite | kDenyOom, kCatWrite | kCatString | kCatSlow, kUpdates, json_command<set>},
-        overwriting({'$', "set"}), replicate_values)),
+    {"torc.get", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kReads, get},
+    blind<Blindness::overwrites>(
+        on_write({"torc.set", -5, kWrite | kDenyOom, kCatWrite | kCatString | kCatSlow, kUpdates, set},
+                 overwriting({'$', "set"}), replicate_values)),
     {"torc.siblings", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kCounts, siblings},
     with_secrets({"torc.with",
                   -2,

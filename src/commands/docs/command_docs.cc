@@ -6,16 +6,12 @@
 #include <unordered_map>
 
 #include "base/check.h"
+#include "commands/server/built_in_modules.h"
 
 namespace torc {
 namespace {
 
-struct Group {
-    std::string_view name;
-    std::span<const CommandDoc> (*docs)();
-};
-
-constexpr Group kGroups[] = {
+constexpr DocGroup kGroups[] = {
     {"string", string_docs},
     {"bitmap", bitmap_docs},
     {"list", list_docs},
@@ -23,8 +19,6 @@ constexpr Group kGroups[] = {
     {"sorted-set", zset_docs},
     {"geo", geo_docs},
     {"hyperloglog", hyperloglog_docs},
-    {"bf", bloom_docs},
-    {"json", json_docs},
     {"hash", hash_docs},
     {"set", set_docs},
     {"generic", generic_docs},
@@ -38,6 +32,12 @@ constexpr Group kGroups[] = {
     {"torc", torc_docs},
 };
 
+std::vector<DocGroup> all_doc_groups() {
+    std::vector<DocGroup> groups(std::begin(kGroups), std::end(kGroups));
+    groups.insert(groups.end(), std::begin(kModuleDocs), std::end(kModuleDocs));
+    return groups;
+}
+
 struct GroupedDoc {
     const CommandDoc* doc;
     std::string_view group;
@@ -46,7 +46,7 @@ struct GroupedDoc {
 const std::unordered_map<std::string_view, GroupedDoc>& docs_by_name() {
     static const auto docs = [] {
         std::unordered_map<std::string_view, GroupedDoc> by_name;
-        for (const Group& group : kGroups)
+        for (const DocGroup& group : all_doc_groups())
             for (const CommandDoc& doc : group.docs())
                 by_name.emplace(doc.name, GroupedDoc{&doc, group.name});
         return by_name;
@@ -183,7 +183,7 @@ const CommandDoc* find_command_doc(std::string_view full_name) {
 
 std::vector<const CommandDoc*> all_command_docs() {
     std::vector<const CommandDoc*> all;
-    for (const Group& group : kGroups)
+    for (const DocGroup& group : all_doc_groups())
         for (const CommandDoc& doc : group.docs()) all.push_back(&doc);
     return all;
 }

@@ -37,6 +37,11 @@ struct CommandDoc {
     bool is_internal = false;  // Redis' doc flag syscmd
 };
 
+struct DocGroup {
+    std::string_view name;
+    std::span<const CommandDoc> (*docs)();
+};
+
 struct ArgumentDoc {
     std::string name;
     std::string type = "string";
@@ -63,8 +68,6 @@ void reply_command_docs(ReplyWriter& reply, const CommandSpec& spec, std::string
 std::span<const CommandDoc> string_docs();
 std::span<const CommandDoc> bitmap_docs();
 std::span<const CommandDoc> list_docs();
-std::span<const CommandDoc> bloom_docs();
-std::span<const CommandDoc> json_docs();
 std::span<const CommandDoc> hash_docs();
 std::span<const CommandDoc> set_docs();
 std::span<const CommandDoc> zset_docs();

@@ -1,5 +1,5 @@
 // The COMMAND DOCS of the commands on Bloom filters. command_docs.h explains the arguments' notation.
-#include "commands/docs/command_docs.h"
+#include "commands/server/built_in_modules.h"
 
 namespace torc {
 namespace {

@@ -1,6 +1,6 @@
 // The COMMAND DOCS of the commands on JSON documents. Versions are those of Redis' JSON module.
 // command_docs.h explains the arguments' notation.
-#include "commands/docs/command_docs.h"
+#include "commands/server/built_in_modules.h"
 
 namespace torc {
 namespace {

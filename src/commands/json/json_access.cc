@@ -6,12 +6,10 @@
 #include <utility>
 
 #include "base/config/config.h"
-#include "base/text/utf8.h"
 #include "commands/errors.h"
 #include "commands/module_values.h"
 #include "commands/node_view.h"
 #include "resp/number.h"
-#include "types/json/json_parser.h"
 
 namespace torc {
 namespace {
@@ -29,14 +27,6 @@ uint64_t json_memory_bytes(const Call& call) {
 uint64_t max_json_cleanup_bytes(const Call& call) {
     constexpr uint64_t kShareOfMemory = 8;
     return call.keys.has_log() ? json_memory_bytes(call) / kShareOfMemory : UINT64_MAX;
-}
-
-bool is_well_formed_utf8(std::string_view text) {
-    for (size_t size = 0; !text.empty(); text.remove_prefix(size)) {
-        size = first_utf8_character(text).size;
-        if (size == 0) return false;
-    }
-    return true;
 }
 
 }  // namespace
@@ -57,14 +47,6 @@ JsonPath json_path_argument(const Call& call, size_t at) {
     auto path = parse_json_path(json_path_text(call, at));
     if (!path) refuse_json("ERR " + path.error().message);
     return *std::move(path);
-}
-
-std::string json_argument(std::string_view text) {
-    std::string canonical;
-    canonical.reserve(text.size());
-    if (const auto read = append_canonical_json(canonical, text); !read)
-        refuse_json(is_well_formed_utf8(text) ? "ERR " + read.error().message : std::string(kJsonNotUtf8));
-    return canonical;
 }
 
 int64_t json_integer_argument(std::string_view text) {

@@ -14,7 +14,9 @@
 #include "commands/call.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
+#include "commands/server/built_in_modules.h"
 #include "types/json/json_document.h"
+#include "types/json/json_parser.h"
 #include "types/json/json_path.h"
 
 namespace torc {
@@ -24,7 +26,6 @@ inline constexpr std::string_view kJsonNoKey =
     "ERR could not perform this operation on a key that doesn't exist";
 inline constexpr std::string_view kJsonNoPath = "ERR Path does not exist";
 inline constexpr std::string_view kJsonTooDeep = "ERR recursion limit exceeded";
-inline constexpr std::string_view kJsonNotUtf8 = "ERR Couldn't parse as UTF-8 string";
 /// Redis sends this one without an error code. With it, clients that match on either part find theirs.
 inline constexpr std::string_view kJsonWrongType = "WRONGTYPE Existing key has wrong Redis type";
 
@@ -34,8 +35,6 @@ inline constexpr std::string_view kJsonWrongType = "WRONGTYPE Existing key has w
 /// The path in args[at], or the legacy root if the command ends before.
 std::string_view json_path_text(const Call& call, size_t at);
 JsonPath json_path_argument(const Call& call, size_t at);
-/// Returns canonical text.
-std::string json_argument(std::string_view text);
 int64_t json_integer_argument(std::string_view text);
 
 /// Nothing if the key is missing. Throws if it has another type.

@@ -19,6 +19,7 @@
 #include "rdb/dump_payload.h"
 #include "rdb/module_payload.h"
 #include "resp/number.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -27,6 +28,7 @@ namespace dump_restore_cc {
 void dump(Call& call) {
     const auto value = call.keys.look(call.args[1], Keyspace::kCounted | Keyspace::kUsed | kInParts);
     if (!value) return call.reply.null();
+    if (!has_type_row(value->type)) return call.reply.error(kUnknownTypeError);
     call.reply.bulk(dump_key(call, call.args[1], *value));
 }
 

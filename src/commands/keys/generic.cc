@@ -6,7 +6,7 @@
 
 #include "commands/call.h"
 #include "commands/errors.h"
-#include "commands/keys/type_name.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -32,7 +32,7 @@ void touch(Call& call) {
 
 void type(Call& call) {
     const auto value = call.keys.ask(call.args[1]);
-    call.reply.simple(value ? type_name(value->type) : "none");
+    call.reply.simple(value ? type_row(value->type).name : "none");
 }
 
 /// Moves the value with its expiry; false when there's nothing to move (replied) or, with `only_new`, when

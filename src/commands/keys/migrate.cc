@@ -23,6 +23,7 @@
 #include "rdb/value_pieces.h"
 #include "resp/number.h"
 #include "types/common/page_stream.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -93,7 +94,7 @@ int64_t lease_end_ms(const Call& call, int64_t timeout_ms) {
 /// Returns nothing if the key is missing, or its value can only be read whole.
 std::optional<PieceSource> find_paged(Call& call, std::string_view key) {
     const auto value = call.keys.look(key, kInParts);
-    if (!value || value->type == ValueType::string) return std::nullopt;
+    if (!value || value->type == ValueType::string || !has_type_row(value->type)) return std::nullopt;
     if (value->type == kLargeString && LargeString::is_in_one_page(value->bytes)) return std::nullopt;
     PageSet* const pages = named_pages(call.keys, key, value->bytes);
     if (pages == nullptr) return std::nullopt;
@@ -185,7 +186,7 @@ void read_piece(Call& call) {
     const ValuePiece piece = value_piece(*paged, static_cast<uint64_t>(*cursor));
     call.reply.array(3);
     call.reply.integer(static_cast<int64_t>(piece.next_cursor));
-    call.reply.integer(paged->type == ValueType::json ? 1 : 0);
+    call.reply.integer(has_stored_pieces(paged->type) ? 1 : 0);
     call.reply.bulk(piece.bytes);
 }
 

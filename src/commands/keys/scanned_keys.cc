@@ -4,7 +4,7 @@
 
 #include "cluster/wire/scan_cursor.h"
 #include "cluster/wire/slots.h"
-#include "commands/keys/type_name.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -20,7 +20,7 @@ void ScannedKeys::visit(std::string_view key, ValueType type) {
     if (options_.slot && !may_be_in_slot(call_.keys.colocation(), key, *options_.slot)) return;
     ++visited_;
     if (laps_ && !laps_->lists(key)) return;
-    if (!options_.matches(key) || (options_.by_type && !word_is(type_name(type), options_.type))) return;
+    if (!options_.matches(key) || (options_.by_type && !word_is(type_row(type).name, options_.type))) return;
     ++admitted_;
     keys_.bulk(key);
 }

@@ -1,10 +1,10 @@
 #include "commands/keys/value_encoding.h"
 
-#include "commands/keys/type_name.h"
 #include "commands/list/list_argument.h"
 #include "commands/string/string_encoding.h"
 #include "types/hash/hash_value.h"
 #include "types/hash/set_value.h"
+#include "types/table/type_table.h"
 #include "types/zset/zset_value.h"
 
 namespace torc {
@@ -26,14 +26,9 @@ std::string_view value_encoding(Call& call, std::string_view key, const Value& v
             return HashValue(value.bytes).encoding();
         case ValueType::set:
             return SetValue(value.bytes).encoding();
-        case ValueType::json:
-        case ValueType::bloom:
-            return "raw";
-        case ValueType::stream:
-        case ValueType::cell:
-            return type_name(value.type);
+        default:
+            return type_row(value.type).encoding;
     }
-    return "unknown";
 }
 
 }  // namespace torc

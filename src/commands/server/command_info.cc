@@ -4,10 +4,13 @@
 
 #include <bit>
 #include <span>
+#include <vector>
 
 #include "commands/args.h"
-#include "commands/docs/command_docs.h"
 #include "commands/command_table.h"
+#include "commands/docs/command_docs.h"
+#include "commands/server/built_in_modules.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -62,9 +65,17 @@ constexpr BitName kCategoryNames[] = {
     {kCatConnection, "connection"},
     {kCatTransaction, "transaction"},
     {kCatScripting, "scripting"},
-    {kCatJson, "json"},
-    {kCatBloom, "bloom"},
 };
+
+std::span<const BitName> all_category_names() {
+    static const auto names = [] {
+        std::vector<BitName> all(std::begin(kCategoryNames), std::end(kCategoryNames));
+        for (const TypeRow& row : module_type_rows())
+            all.push_back({module_category(row.type), row.acl_category});
+        return all;
+    }();
+    return names;
+}
 
 constexpr BitName kKeyFlagNames[] = {
     {kKeyRO, "RO"},
@@ -218,14 +229,14 @@ void reply_key_flags(ReplyWriter& reply, uint32_t flags) {
 }
 
 uint64_t category_by_name(std::string_view name) {
-    for (const BitName& category : kCategoryNames)
+    for (const BitName& category : all_category_names())
         if (word_is(category.name, name)) return category.bit;
     return 0;
 }
 
 void reply_category_names(ReplyWriter& reply) {
-    reply.array(std::size(kCategoryNames));
-    for (const BitName& category : kCategoryNames) reply.bulk(category.name);
+    reply.array(all_category_names().size());
+    for (const BitName& category : all_category_names()) reply.bulk(category.name);
 }
 
 void reply_command_names(ReplyWriter& reply,
@@ -260,7 +271,7 @@ void reply_command_info(ReplyWriter& reply, const CommandSpec& spec, std::string
     reply.integer(range.first);
     reply.integer(range.last);
     reply.integer(range.step);
-    reply_bits(reply, spec.categories, kCategoryNames, "@");
+    reply_bits(reply, spec.categories, all_category_names(), "@");
     reply_tips(reply, spec, name);
     reply.set(spec.keys.size());
     for (const KeySpec& keys : spec.keys) reply_key_spec(reply, keys);

@@ -447,13 +447,8 @@ Siblings CellKeyspace::siblings(std::string_view key) {
     return found;
 }
 
-bool CellKeyspace::put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
-                                int64_t expire_at_ms) {
-    return put_resolved_as(key, token, ValueType::string, bytes, expire_at_ms);
-}
-
-bool CellKeyspace::put_resolved_as(std::string_view key, std::string_view token, ValueType type,
-                                   std::string_view bytes, int64_t expire_at_ms) {
+bool CellKeyspace::put_resolved(std::string_view key, std::string_view token, ValueType type,
+                                std::string_view bytes, int64_t expire_at_ms) {
     Context seen;
     if (token != kEmptyContext) {
         const auto parsed = parse_context_token(token);

@@ -66,9 +66,7 @@ class CellKeyspace final : public StoreKeyspace {
     Siblings siblings(std::string_view key) override;
     std::optional<std::string_view> open_blind_additions(std::string_view key, ValueType type) override;
     void note_push_to_front() override { run_.pushes_to_front = true; }
-    bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
-                         int64_t expire_at_ms) override;
-    bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
+    bool put_resolved(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
                       int64_t expire_at_ms) override;
 
     /// 1 until all members can serve numbered databases.

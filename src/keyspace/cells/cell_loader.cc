@@ -18,6 +18,7 @@
 #include "types/elements.h"
 #include "types/hash/hash_value.h"
 #include "types/large_string.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -57,6 +58,13 @@ Result<void> check_database_count(const Store& store, unsigned databases) {
     return {};
 }
 
+Result<void> unknown_type(std::string_view key) {
+    return fail(ErrorKind::refused,
+                fmt::format("Key '{}' has a type of a later release: start that release, or "
+                            "delete the key with cluster-enabled no",
+                            key));
+}
+
 class Loader {
   public:
     Loader(Store& store, ClusterCore& cluster, int64_t now_ms)
@@ -78,6 +86,8 @@ class Loader {
             if (record.type == ValueType::cell) cells_.count_damaged(key, record.value_length);
         } else if (record.type == ValueType::cell) {
             count(key, record.value);
+        } else if (!has_type_row(record.type)) {
+            trouble = unknown_type(record.key);
         } else {
             if (page_owner(record.type, record.value))
                 large_.push_back({db, std::string(record.key), record.type, std::string(record.value)});
@@ -255,6 +265,7 @@ class Loader {
         const Lookup found = store_.lookup(plain.db, key);
         if (found.state != Lookup::State::resident)
             return fail(ErrorKind::corrupt, "key '" + plain.key + "' isn't where the index says");
+        if (!has_type_row(found.record->type())) return unknown_type(plain.key);
         WriteBatch batch;
         store_.begin(batch, now_ms_);
         if (const auto owner = page_owner(found.record->type(), found.record->value())) {

@@ -118,14 +118,9 @@ Siblings ClusterDatabase::siblings(std::string_view key) {
     return cells_.siblings(name_of(key).view());
 }
 
-bool ClusterDatabase::put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
-                                   int64_t expire_at_ms) {
-    return cells_.put_resolved(name_of(key).view(), token, bytes, expire_at_ms);
-}
-
-bool ClusterDatabase::put_resolved_as(std::string_view key, std::string_view token, ValueType type,
-                                      std::string_view bytes, int64_t expire_at_ms) {
-    return cells_.put_resolved_as(name_of(key).view(), token, type, bytes, expire_at_ms);
+bool ClusterDatabase::put_resolved(std::string_view key, std::string_view token, ValueType type,
+                                   std::string_view bytes, int64_t expire_at_ms) {
+    return cells_.put_resolved(name_of(key).view(), token, type, bytes, expire_at_ms);
 }
 
 PageSet* ClusterDatabase::pages(std::string_view key, std::string_view record) {

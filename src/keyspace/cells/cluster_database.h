@@ -49,9 +49,7 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     Siblings siblings(std::string_view key) override;
     std::optional<std::string_view> open_blind_additions(std::string_view key, ValueType type) override;
     void note_push_to_front() override;
-    bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
-                         int64_t expire_at_ms) override;
-    bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
+    bool put_resolved(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
                       int64_t expire_at_ms) override;
 
     PageSet* pages(std::string_view key, std::string_view record) override;

@@ -177,6 +177,8 @@ class ClusterCore {
     ClusterCounters counters;
     /// The `databases` directive. Set before the data is loaded.
     unsigned databases = 1;
+    /// The bus version that every member is known to speak, or 0 (control/peers/version_gate.h).
+    std::atomic<uint16_t> common_bus_version{0};
     /// May clients use databases other than 0 (control/peers/version_gate.h)?
     std::atomic<bool> databases_enabled{false};
     /// Every member is known to have bus_since::kOrigins, so cells may have all the forms that it lists.

@@ -9,8 +9,8 @@
 #include "keyspace/key_refused.h"
 #include "keyspace/page_overlay.h"
 #include "repl/cell/cell.h"
-#include "types/json/json_document.h"
 #include "types/large_string.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -97,14 +97,16 @@ void restate_siblings(Workspace& workspace, std::string_view key, const CellView
     };
     const std::vector<std::string> values = cell.values();
     const std::vector<ValueType> types = cell.value_types();
-    const bool is_json = cell.type() == ValueType::json;
+    const TextForm* const form = type_row(cell.type()).text;
     for (size_t i = values.size(); i-- > 0;) {
         if (types[i] != cell.type()) continue;
-        const std::string text = is_json ? text_of_stored_json(values[i]) : values[i];
-        if (is_json && entry.commands.empty())
-            send({"json.set", key, "$", text});
+        const auto text = form != nullptr ? form->to_text(values[i]) : Result<std::string>(values[i]);
+        if (!text)
+            workspace.refusal = kUnreadableKey;
+        else if (form != nullptr && entry.commands.empty())
+            send({form->set_command, key, form->set_path, *text});
         else
-            send({"torc.set", key, text, "context", kEmptyContext});
+            send({"torc.set", key, *text, "context", kEmptyContext});
     }
     if (cell.key_expire_at_ms() != kNoExpiry)
         send({"pexpireat", key, std::to_string(cell.key_expire_at_ms())});
@@ -143,7 +145,7 @@ bool restate_move(Workspace& workspace, std::string_view from, std::string_view 
     if (!source.existed) return false;
     if (source.value && !target.existed) {
         const CellView cell = CellView::of_valid(source.base->cell);
-        if (cell.siblings() > 1 && (cell.type() == ValueType::string || cell.type() == ValueType::json))
+        if (cell.siblings() > 1 && type_row(cell.type()).shows_siblings())
             restate_siblings(workspace, split_cell_name(to).key, cell, target);
         else
             target.replace(source.value);

@@ -122,15 +122,9 @@ Siblings WorkspaceDatabase::siblings(std::string_view key) {
     return found;
 }
 
-bool WorkspaceDatabase::put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
-                                     int64_t expire_at_ms) {
-    return is_context_token(token) && Keyspace::put_resolved(key, kEmptyContext, bytes, expire_at_ms);
-}
-
-bool WorkspaceDatabase::put_resolved_as(std::string_view key, std::string_view token, ValueType type,
-                                        std::string_view bytes, int64_t expire_at_ms) {
-    return is_context_token(token) &&
-           Keyspace::put_resolved_as(key, kEmptyContext, type, bytes, expire_at_ms);
+bool WorkspaceDatabase::put_resolved(std::string_view key, std::string_view token, ValueType type,
+                                     std::string_view bytes, int64_t expire_at_ms) {
+    return is_context_token(token) && Keyspace::put_resolved(key, kEmptyContext, type, bytes, expire_at_ms);
 }
 
 // ---- large values

@@ -34,10 +34,8 @@ class WorkspaceDatabase final : public Keyspace, public LargeValues {
     uint64_t memory_usage(std::string_view key) override;
 
     Siblings siblings(std::string_view key) override;
-    bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
+    bool put_resolved(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
                       int64_t expire_at_ms) override;
-    bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
-                         int64_t expire_at_ms) override;
 
     PageSet* pages(std::string_view key, std::string_view record) override;
     void rename(std::string_view from, std::string_view to) override;

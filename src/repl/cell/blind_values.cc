@@ -2,16 +2,14 @@
 
 #include <algorithm>
 #include <map>
-#include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/bytes/coding.h"
 #include "base/mutant.h"
 #include "repl/collection/cell_value.h"
-#include "types/bloom/bloom_filter.h"
-#include "types/bloom/bloom_sizing.h"
-#include "types/bloom/bloom_union.h"
 #include "types/hyperloglog.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -20,7 +18,9 @@ struct LoggedItem {
     static constexpr size_t kTimeBytes = 6;
     std::string_view bytes;
 
-    static size_t size_for(ValueType type) { return kTimeBytes + (type == ValueType::bloom ? 16 : 2) + 1; }
+    static size_t size_for(ValueType type) {
+        return kTimeBytes + (is_module_type(type) ? type_row(type).additions->hash_bytes : 2) + 1;
+    }
     /// A stamp has the milliseconds in its upper 6 bytes. The shift also drops the 2 bytes read beyond them.
     Stamp stamp() const { return load_le<uint64_t>(bytes.data()) << 16; }
     std::string_view hash() const { return bytes.substr(kTimeBytes, bytes.size() - kTimeBytes - 1); }
@@ -35,13 +35,8 @@ void visit_logged_items(ValueType type, std::string_view log, Visit visit) {
 }
 
 std::pair<std::string, uint8_t> hash_and_rank(ValueType type, std::string_view item) {
+    if (is_module_type(type)) return {type_row(type).additions->hash_of(item), 0};
     std::string hash;
-    if (type == ValueType::bloom) {
-        const BloomFilter::Hashes hashes = BloomFilter::Hashes::of(item);
-        append_le(hash, hashes.first);
-        append_le(hash, hashes.step);
-        return {hash, 0};
-    }
     const hll::Mark mark = hll::mark_of(item);
     append_le(hash, static_cast<uint16_t>(mark.index));
     return {hash, mark.value};
@@ -57,28 +52,16 @@ std::string hyperloglog_of_log(std::string_view log) {
     return hll::pack(registers, true, 0);
 }
 
-/// The result begins with the first layer of `model`. It takes every item, since each was acknowledged.
-std::string filter_of_log(std::string_view log, std::string_view model) {
-    const auto before = BloomFilter::open(BloomBytes(model, nullptr));
-    if (!before) return std::string(model);
-    BloomLayer first = before->shape().layers.front();
-    first.items = 0;
-    BloomFilter filter(before->shape().expansion, before->shape().scales);
-    filter.add_layers({&first, 1});
-    visit_logged_items(ValueType::bloom, log, [&](const LoggedItem& item) {
-        const char* const hash = item.hash().data();
-        const BloomFilter::Hashes hashes{load_le<uint64_t>(hash), load_le<uint64_t>(hash + sizeof(uint64_t))};
-        if (filter.add(hashes) != BloomFilter::Added::full) return;
-        const auto larger =
-            filter.shape().scales ? next_bloom_layer(filter.shape(), kMaxUnitedBloomBytes) : std::nullopt;
-        filter.add_layers({larger ? &*larger : &first, 1});
-        filter.add(hashes);
-    });
-    return std::string(filter.finish());
+std::string value_of_log(const Sibling& value) {
+    if (!is_module_type(value.type)) return hyperloglog_of_log(value.log);
+    std::vector<std::string_view> hashes;
+    visit_logged_items(value.type, value.log, [&](const LoggedItem& item) { hashes.push_back(item.hash()); });
+    return type_row(value.type).additions->rebuild(value.bytes, hashes);
 }
 
 /// Returns true if the value has changed.
 bool drop_expired_items(const Cell& cell, Sibling& value, Texts& texts) {
+    if (value.log.empty()) return false;
     size_t expired_bytes = 0;
     visit_logged_items(value.type, value.log, [&](const LoggedItem& item) {
         if (is_expired_addition(cell, {value.dot.actor, value.dot.birth, item.stamp()}))
@@ -86,8 +69,7 @@ bool drop_expired_items(const Cell& cell, Sibling& value, Texts& texts) {
     });
     if (expired_bytes == 0 || mutant("expired-items-stay")) return false;
     value.log.remove_prefix(expired_bytes);
-    value.bytes = texts.emplace_front(value.type == ValueType::bloom ? filter_of_log(value.log, value.bytes)
-                                                                     : hyperloglog_of_log(value.log));
+    value.bytes = texts.emplace_front(value_of_log(value));
     return true;
 }
 

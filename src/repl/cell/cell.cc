@@ -11,6 +11,7 @@
 #include "repl/collection/single_edit.h"
 #include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 
@@ -69,7 +70,8 @@ bool CellView::read(std::string_view bytes, bool is_valid) {
     exists_ = winner != nullptr || unseen;
     counter_ = !cell->totals.empty();
     if (winner != nullptr && winner->type != ValueType::string)
-        show(winner->type, winner->type == ValueType::bloom ? concatenated_filters(*cell) : winner->bytes);
+        show(winner->type,
+             type_row(winner->type).unites ? concatenated_values(*cell, winner->type) : winner->bytes);
     return cell->collections.empty() || read_collections(*cell);
 }
 

@@ -23,8 +23,8 @@
 // that is no number shows as it is, whatever increments raced with it. Racing HyperLogLogs show as their
 // union.
 //
-// A value is a string or has a module type (JSON, Bloom filter). Racing Bloom filters stay while they fit,
-// and show as their concatenation, which is a filter with the items of all (types/bloom/bloom_filter.h).
+// A value is a string or has a module type. Racing values of a type that unites (types/table/type_table.h)
+// stay while they fit, and show as their concatenation. For Bloom filters that has the items of all.
 //
 // Bytes: docs/internals/cell-formats.md. Byte 0 is the form and flags. The usual cell, one value of
 // one writer whose dot is the whole context, is a fixed prefix of 25 bytes before the value (33 with an

@@ -19,6 +19,7 @@
 #include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
 #include "types/hyperloglog.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 
@@ -103,7 +104,7 @@ void erase_provisional_expiries(Cell& cell) {
 }
 
 bool is_union(const Sibling& value) {
-    return value.type == ValueType::bloom || hll::is_hyperloglog(value.bytes);
+    return type_row(value.type).additions != nullptr || hll::is_hyperloglog(value.bytes);
 }
 
 /// Removes the siblings that the write's blind value replaces, and returns its log.

@@ -12,6 +12,7 @@
 #include "resp/extended_float.h"
 #include "resp/number.h"
 #include "types/hyperloglog.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -266,10 +267,10 @@ std::string united_hyperloglogs(const Cell& cell) {
     return hll::pack(registers, true, 0);
 }
 
-std::string_view concatenated_filters(const Cell& cell) {
+std::string_view concatenated_values(const Cell& cell, ValueType type) {
     std::string_view all;
     for (const Sibling& sibling : cell.siblings)
-        if (sibling.type == ValueType::bloom)
+        if (sibling.type == type)
             all = {all.empty() ? sibling.bytes.data() : all.data(), all.size() + sibling.bytes.size()};
     return all;
 }
@@ -284,7 +285,7 @@ size_t drop_lowest_values(Cell& cell, size_t max) {
     std::vector<const Sibling*> values, unions;
     // Replicas with different expiries must drop the same values, so ranks_last() can't count here.
     for (const Sibling* value : values_by_stamp(cell))
-        (value->type == ValueType::bloom || !value->log.empty() ? unions : values).push_back(value);
+        (type_row(value->type).unites || !value->log.empty() ? unions : values).push_back(value);
     std::vector<Dot> dropped;
     const auto drop_last = [&](std::vector<const Sibling*>& ranked) {
         bytes -= ranked.back()->bytes.size();

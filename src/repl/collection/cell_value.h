@@ -54,7 +54,7 @@ inline bool hides_totals(const Cell& cell) {
 void append_shown(std::string& to, const Cell& cell, const Sibling* value);
 
 /// Keeps the `max` (at least one) latest values and tells how many went, their expiries with them:
-/// covered by the context they are gone for every copy. Deletes, Bloom filters and blind values stay, and
+/// covered by the context they are gone for every copy. Deletes, types that unite and blind values stay, and
 /// don't count. Racing HyperLogLogs stay too, unless `max` is 1.
 /// If the siblings would outgrow a record, more values go, and then the lowest ranked of those that stay.
 size_t drop_lowest_values(Cell& cell, size_t max);
@@ -73,7 +73,7 @@ int64_t effective_expiry(const Cell& cell);
 bool are_racing_hyperloglogs(const Cell& cell);
 std::string united_hyperloglogs(const Cell& cell);
 
-/// The bytes of all Bloom filters of a cell that was decoded and has at least one. It views the cell.
-std::string_view concatenated_filters(const Cell& cell);
+/// The bytes of all values of this type, in a cell that was decoded and has at least one. It views the cell.
+std::string_view concatenated_values(const Cell& cell, ValueType type);
 
 }  // namespace torc

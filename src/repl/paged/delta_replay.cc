@@ -124,14 +124,16 @@ bool replay_all(std::string& out, Value value, std::span<const CellDelta> deltas
     return true;
 }
 
-/// False if the deltas have given a module value the first byte of another type.
+/// False if the deltas have given a module value the prefix of another type.
 bool keeps_layout(ValueType type, std::span<const CellDelta> deltas) {
+    const ModulePrefix prefix(type);
     ElementChange change;
     for (const CellDelta& delta : deltas)
-        for (ByteReader from(delta.changes); read_change(from, change);)
-            if (change.index == 0 &&
-                !change.element.value.starts_with(static_cast<char>(module_layout(type))))
-                return false;
+        for (ByteReader from(delta.changes); read_change(from, change);) {
+            if (change.index >= prefix.bytes().size()) continue;
+            const std::string_view rest = prefix.bytes().substr(change.index), written = change.element.value;
+            if (written.empty() || !rest.starts_with(written.substr(0, rest.size()))) return false;
+        }
     return true;
 }
 

@@ -19,6 +19,7 @@
 #include "types/common/read_only_pages.h"
 #include "types/hash/hash_value.h"
 #include "types/large_string.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -136,9 +137,8 @@ void add_all(ElementHistory& history, const CollectionHead& whole) {
     }
 }
 
-/// Each addition to a Bloom filter would log its whole cell, whereas a document is mostly read whole.
 bool module_value_wants_pages(const CellView& view, uint64_t min_weight) {
-    const uint64_t min_bytes = view.type() == ValueType::bloom ? min_weight / 2 : min_weight * 4;
+    const uint64_t min_bytes = min_weight * type_row(view.type()).paging_percent / 100;
     if (view.siblings() != 1 || view.bytes().size() < min_bytes || is_paged_cell(view.bytes())) return false;
     return can_move_string_to_pages(decode_valid_cell(view.bytes()));
 }
@@ -208,7 +208,7 @@ bool wants_pages(const CellView& view, uint64_t min_weight) {
 bool is_too_large_for_blind_value(const CellView& view) {
     constexpr uint64_t kMaxBytes = uint64_t{2} << 20;
     if (cell_weight(view.bytes()) <= kMaxBytes) return false;
-    return is_paged_cell(view.bytes()) ? view.type() == ValueType::bloom
+    return is_paged_cell(view.bytes()) ? type_row(view.type()).additions != nullptr
                                        : logged_bytes(decode_valid_cell(view.bytes())) > kMaxBytes;
 }
 

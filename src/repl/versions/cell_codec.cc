@@ -7,6 +7,7 @@
 #include "base/bytes/coding.h"
 #include "base/check.h"
 #include "base/hashing/hash.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -17,11 +18,9 @@ void store_dot(char* to, const Dot& dot) {
     store_le(to + 16, dot.stamp);
 }
 
-/// The types that a sibling may have, in the order in which their bytes are stored.
-constexpr ValueType kSiblingTypes[] = {ValueType::string, ValueType::json, ValueType::bloom};
-
 /// In the byte of a sibling's type.
 constexpr uint8_t kSiblingHasLog = 0x80, kSiblingIsFold = 0x40;
+static_assert(kMaxTypeNumber < kSiblingIsFold);
 
 bool has_typed_sibling(const Cell& cell) {
     return std::ranges::any_of(cell.siblings, [](const Sibling& sibling) {
@@ -42,15 +41,15 @@ void read_type_and_log(ByteReader& from, Sibling& sibling) {
     if (sibling.is_fold && (sibling.nil || sibling.type != ValueType::string)) from.fail();
     if ((type & kSiblingHasLog) == 0) return;
     sibling.log = from.text();
-    if (sibling.log.empty() || sibling.nil || sibling.type == ValueType::json) from.fail();
+    const bool takes_log = sibling.type == ValueType::string || type_row(sibling.type).additions != nullptr;
+    if (sibling.log.empty() || sibling.nil || !takes_log) from.fail();
 }
 
-/// A module value begins with its layout byte. In a head it is empty.
+/// A module value begins with its prefix. In a head it is empty.
 bool fits_its_type(const Sibling& sibling, bool is_head) {
     if (sibling.type == ValueType::string) return true;
-    if (sibling.nil || std::ranges::count(kSiblingTypes, sibling.type) == 0) return false;
-    return is_head ? sibling.bytes.empty()
-                   : sibling.bytes.starts_with(static_cast<char>(module_layout(sibling.type)));
+    if (sibling.nil || !is_module_type(sibling.type) || !has_type_row(sibling.type)) return false;
+    return is_head ? sibling.bytes.empty() : sibling.bytes.starts_with(ModulePrefix(sibling.type).bytes());
 }
 
 /// One (actor, birth), one string, one expiry that is the newest of all, no totals.
@@ -148,9 +147,9 @@ bool read_siblings(ByteReader& from, Cell& cell, Few<size_t, 4>& sizes, bool are
 }
 
 bool read_typed_values(ByteReader& from, Cell& cell, std::span<const size_t> sizes) {
-    for (const ValueType type : kSiblingTypes)
+    for (const TypeRow& row : type_rows())
         for (size_t i = 0; i < sizes.size(); ++i)
-            if (cell.siblings[i].type == type) cell.siblings[i].bytes = from.bytes(sizes[i]);
+            if (cell.siblings[i].type == row.type) cell.siblings[i].bytes = from.bytes(sizes[i]);
     const bool is_head = !cell.paged_tail.empty();
     return has_typed_sibling(cell) && std::ranges::all_of(cell.siblings, [is_head](const Sibling& sibling) {
                return fits_its_type(sibling, is_head);
@@ -343,9 +342,13 @@ static void encode_cell(std::string& out, const Cell& cell, size_t left_out) {
         append_varint(out, static_cast<uint64_t>(expiry.at_ms + 1));
     }
     out.reserve(out.size() + bytes);
-    for (const ValueType type : kSiblingTypes)
+    const auto append_values = [&](ValueType type) {
         for (const Sibling& sibling : cell.siblings)
             if (sibling.type == type) out.append(sibling.bytes);
+    };
+    append_values(ValueType::string);
+    if (is_typed)
+        for (const TypeRow& row : module_type_rows()) append_values(row.type);
     for (const std::string_view collection : cell.collections) {
         append_varint(out, collection.size());
         out += collection;

@@ -205,7 +205,7 @@ Result<bool> KeyMover::copy_pieces(const Key& key, const ReplyTree& taken, Piece
     const auto began = std::chrono::steady_clock::now();
     Result<void> written = writer.begin();
     if (!written) return fail(written.error());
-    std::string cursor = "0", digest, document;
+    std::string cursor = "0", digest, stored;
     // After an error the rest is still read, since pieces of different values needn't fit together.
     do {
         add_step({"PIECE", key.name, token_, cursor, timeout_});
@@ -217,13 +217,13 @@ Result<bool> KeyMover::copy_pieces(const Key& key, const ReplyTree& taken, Piece
         cursor = piece[0].text;
         digest = digest_with_piece(digest, piece[2].text);
         if (piece[1].number() != 0)
-            document += piece[2].text;
+            stored += piece[2].text;
         else if (written)
             written = writer.add(piece[2].text);
     } while (cursor != "0");
     if (!taken.items[0].text.starts_with(digest)) return false;
-    if (!document.empty())
-        written = send_value_pieces({ValueType::json, document},
+    if (!stored.empty())
+        written = send_value_pieces({type_by_layout(stored), stored},
                                     [&](std::string_view commands) { return writer.add(commands); });
     if (!written) return fail(written.error());
     const int64_t ttl_ms = taken.items[1].number();

@@ -11,8 +11,8 @@
 #include "types/hash/field_expiries.h"
 #include "types/hash/hash_value.h"
 #include "types/hash/set_value.h"
-#include "types/json/json_document.h"
 #include "types/record_check.h"
+#include "types/table/type_table.h"
 #include "types/zset/zset_columns.h"
 
 namespace torc {
@@ -130,36 +130,6 @@ bool hash_pages_fit(std::string_view root, PageSet& pages) {
            zset_pages_fit(FieldExpiries::times_record(root), expiries.time_pages(), is_field);
 }
 
-bool json_item_fits(JsonDocument& document, JsonItem item, size_t depth) {
-    if (!is_json_reference(item)) return true;
-    check_stored_json_depth(depth);
-    const auto views = document.views();
-    const size_t size = document.size_of(item);
-    if (std::string scratch; json_kind(item) == JsonKind::string)
-        return document.bytes_of(item, scratch).size() == size;
-    size_t found = 0;
-    for (JsonChildren children(document, item); children.next();) {
-        const bool is_indexed =
-            children.name().empty() || document.member(item, children.name()) == children.item();
-        if (++found > size || !is_indexed || !json_item_fits(document, children.item(), depth + 1))
-            return false;
-    }
-    return found == size;
-}
-
-/// The classes for JSON don't trust their bytes, so a walk through them is safe.
-bool json_pages_fit(std::string_view root, PageSet& pages) {
-    try {
-        JsonDocument document(root, &pages);
-        return json_item_fits(document, document.root(), 0) &&
-               JsonHeap(root, &pages, UINT64_MAX, document.budget()).has_consistent_free_lists();
-    } catch (const JsonError&) {
-        return false;
-    } catch (const ReadOnlyPages::Missing&) {
-        return true;
-    }
-}
-
 void erase_pages_from(PageNumber first, PageSet& pages) {
     constexpr PageNumber kAbsentInARow = 64;
     for (PageNumber page = first, end = first + kAbsentInARow; page < end; ++page) {
@@ -186,10 +156,8 @@ bool pages_fit_root(ValueType type, std::string_view root, PageSet& pages) {
             return hash_pages_fit(root, pages);
         case ValueType::stream:
             return stream_pages_fit(root, pages);
-        case ValueType::json:
-            return json_pages_fit(root, pages);
         default:
-            return true;
+            return type_row(type).pages_fit == nullptr || type_row(type).pages_fit(root, pages);
     }
 }
 

@@ -263,12 +263,30 @@ class Parser {
     boost::container::small_vector<uint64_t, 64> name_hashes_;  // of all objects that are open
 };
 
+bool is_well_formed_utf8(std::string_view text) {
+    for (size_t size = 0; !text.empty(); text.remove_prefix(size)) {
+        size = first_utf8_character(text).size;
+        if (size == 0) return false;
+    }
+    return true;
+}
+
 }  // namespace json_parser_cc
 }  // namespace
 
 Result<void> append_canonical_json(std::string& out, std::string_view input, size_t max_depth) {
     if (input.empty()) return fail(ErrorKind::invalid, "expected value at line 1 column 0");
     return json_parser_cc::Parser(out, input).run(max_depth);
+}
+
+std::string json_argument(std::string_view text) {
+    std::string canonical;
+    canonical.reserve(text.size());
+    const auto read = append_canonical_json(canonical, text);
+    if (read) return canonical;
+    // In Redis' words, because clients match on them.
+    if (!json_parser_cc::is_well_formed_utf8(text)) throw JsonError{"ERR Couldn't parse as UTF-8 string"};
+    throw JsonError{"ERR " + read.error().message};
 }
 
 }  // namespace torc

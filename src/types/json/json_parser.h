@@ -17,5 +17,7 @@ namespace torc {
 /// Appends to `out`, which is unspecified after an error. The error's message names the line and column.
 Result<void> append_canonical_json(std::string& out, std::string_view input,
                                    size_t max_depth = kMaxJsonDepth);
+/// Returns the canonical text of a command's argument, or throws JsonError.
+std::string json_argument(std::string_view text);
 
 }  // namespace torc

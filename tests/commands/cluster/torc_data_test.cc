@@ -70,7 +70,7 @@ class CountingKeyspace final : public Keyspace {
         plain_.put(key, ValueType::string, result, at);  // the reply is what the keyspace shows from now on
     }
     Siblings siblings(std::string_view) override { return found; }
-    bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
+    bool put_resolved(std::string_view key, std::string_view token, ValueType, std::string_view bytes,
                       int64_t at) override {
         asked.push_back(fmt::format("put_resolved {} {} {} {}", key, token, bytes, at));
         return true;

@@ -1,4 +1,4 @@
-// Cells whose values are JSON documents or Bloom filters. A cell looks only at their first byte.
+// Cells whose values are JSON documents or Bloom filters. A cell looks only at their prefix.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -8,6 +8,8 @@
 #include "repl/cell/cell.h"
 #include "repl/paged/paged_cell.h"
 #include "tests/types/map_pages.h"
+#include "types/large_string.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -16,7 +18,8 @@ namespace typed_siblings_test {
 std::string written(ActorId actor, Stamp stamp, ValueType type, const std::string& text,
                     std::string_view old = {}) {
     std::string cell, sent;
-    const std::string value = type == ValueType::string ? text : module_layout(type) + text;
+    const std::string value =
+        type == ValueType::string ? text : std::string(ModulePrefix(type).bytes()) + text;
     write_value(cell, old, {actor, stamp}, value, kNoExpiry, type);
     append_replicated(sent, cell);
     return sent;
@@ -59,6 +62,33 @@ TEST(TypedSiblings, AValueMustBeginWithTheLayoutOfItsType) {
         cell.back() = layout;
         EXPECT_FALSE(CellView::parse(cell));
     }
+}
+
+TEST(TypedSiblings, EachModuleTypeIsKeptBesideAllOthers) {
+    std::vector<std::string> cells = {written(1, 1, ValueType::string, "s")};
+    for (const TypeRow& row : module_type_rows()) {
+        cells.push_back(written(cells.size() + 1, cells.size() + 1, row.type, "value"));
+        const std::string all = merged(cells, 100);
+        const CellView view = CellView::parse(all).value();
+        EXPECT_EQ(view.siblings(), cells.size());
+        EXPECT_EQ(view.type(), row.type);
+        EXPECT_EQ(view.plain_value(), std::string(ModulePrefix(row.type).bytes()) + "value");
+    }
+}
+
+TEST(TypedSiblings, ACellWithATypeOfALaterReleaseIsRefused) {
+    const std::string filter = written(1, 10, ValueType::bloom, "x"),
+                      document = written(1, 10, ValueType::json, "x");
+    const auto type_at = std::ranges::mismatch(filter, document).in1 - filter.begin();
+    const auto with_type = [&](ValueType type, std::string_view value) {
+        std::string cell = filter;
+        cell[type_at] = static_cast<char>(type);
+        return cell.replace(cell.size() - 2, 2, value);
+    };
+    ASSERT_EQ(with_type(ValueType::json, "@x"), document);
+    const ModulePrefix later(ValueType{kMaxTypeNumber});
+    for (const ValueType type : {ValueType{kMaxTypeNumber}, ValueType::bloom, kLargeString, ValueType::list})
+        EXPECT_FALSE(CellView::parse(with_type(type, later.bytes())));
 }
 
 TEST(TypedSiblings, AHeadHasTheTypeAndDigestOfTheWholeCell) {

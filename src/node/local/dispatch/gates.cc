@@ -5,14 +5,15 @@
 #include <algorithm>
 
 #include "base/script_flags.h"
-#include "bus/size_limits.h"
 #include "bus/bus_message.h"
+#include "bus/size_limits.h"
 #include "commands/connection/client_info.h"
 #include "commands/functions.h"
 #include "commands/node_view.h"
 #include "commands/script/expanded_evalsha.h"
 #include "commands/script/shebang.h"
 #include "commands/scripts.h"
+#include "commands/server/built_in_modules.h"
 #include "commands/transactions.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
@@ -23,8 +24,10 @@
 #include "node/local/core/worker_core.h"
 #include "node/local/dispatch/disk_faults.h"
 #include "rdb/module_data.h"
+#include "rdb/module_payload.h"
 #include "rdb/rdb_mark.h"
 #include "repl/paged/paged_cell.h"
+#include "types/table/type_table.h"
 
 namespace torc {
 namespace {
@@ -80,16 +83,28 @@ bool may_make_collection(const GateInput& in) {
 
 /// Behind a key's metadata a payload may have any type.
 bool uses_module_value(const GateInput& in) {
-    if ((in.spec.categories & (kCatJson | kCatBloom)) != 0) return true;
+    if (in.spec.categories >= kCatFirstModule) return true;
     if (!has(in, kTakesPayload) || in.args.size() <= 3 || in.args[3].empty()) return false;
     const auto first = static_cast<uint8_t>(in.args[3][0]);
     return first == kModuleType || first == rdb_mark::kKeyMetadata;
 }
 
-/// The bus version that has brought module values has brought numbered databases, too.
+/// A payload of an unknown module waits for the oldest type, and is then refused by its command.
+uint16_t needed_bus_version(const GateInput& in) {
+    for (const TypeRow& row : module_type_rows())
+        if ((in.spec.categories & module_category(row.type)) != 0) return row.first_bus_version;
+    const ModuleFormat* const format = module_format_in(in.args[3]);
+    return (format != nullptr ? type_row(format->type) : module_type_rows().front()).first_bus_version;
+}
+
 bool members_know_module_values(const GateInput& in, std::string& why) {
-    if (in.worker.run.cells->cluster().databases_enabled.load(std::memory_order_relaxed)) return true;
-    why = "ERR JSON documents and Bloom filters need a release that has them on every node of the cluster";
+    const uint16_t needed = needed_bus_version(in);
+    if (in.worker.run.cells->cluster().common_bus_version.load(std::memory_order_relaxed) >= needed)
+        return true;
+    std::string types;
+    for (const TypeRow& row : module_type_rows())
+        if (row.first_bus_version == needed) types.append(types.empty() ? "" : " and ").append(row.plural);
+    why = fmt::format("ERR {} need a release that has them on every node of the cluster", types);
     return false;
 }
 
