@@ -72,6 +72,16 @@ torc_test(FULL NAME process.tables_cluster_all LABELS process TIMEOUT 1200 COMMA
 torc_test(FULL NAME process.tables_soak LABELS process TIMEOUT 900 COMMAND ${python} ${here}/storage/tables_soak.py ${server})
 
 # ---- types: data types, on one server and on clusters
+add_executable(print_type_rows types/print_type_rows.cc)
+target_link_libraries(print_type_rows PRIVATE torc_types)
+set(every_type_test ${python} ${here}/types/every_type_test.py ${server} ${tool} $<TARGET_FILE:print_type_rows>)
+torc_test(NAME process.every_type LABELS process TIMEOUT 300 ALSO asan COMMAND ${every_type_test} Rows OneServer Pieces Clusters)
+foreach(release 3a1253d=8 5d80c73f=10)  # with its bus version
+  string(REPLACE "=" ";" release ${release})
+  list(POP_FRONT release commit bus_version)
+  torc_test(FULL NAME process.every_type_upgrade_${commit} LABELS process TIMEOUT 300 COMMAND /usr/bin/env
+    TORC_OLD_SERVER=${CMAKE_SOURCE_DIR}/build/releases/${commit}/torc-server TORC_OLD_BUS_VERSION=${bus_version} ${every_type_test} OlderPeer)
+endforeach()
 torc_test(NAME process.field_ttl LABELS process TIMEOUT 180 COMMAND ${python} ${here}/types/field_ttl_test.py ${server})
 torc_test(NAME process.extreme_numbers LABELS process TIMEOUT 240 ALSO asan COMMAND ${python} ${here}/types/extreme_numbers_test.py ${server})
 set(json_test ${python} ${here}/types/json_test.py ${server})
