@@ -68,8 +68,7 @@ void RecordUndo::restore(WriteBatch& batch, const Earlier& earlier) {
     record->set_access(copy.access);
 }
 
-void RecordUndo::roll_back(WriteBatch& batch, PageOverlay& pages) {
-    pages.drop();
+void RecordUndo::roll_back(WriteBatch& batch) {
     for (const Earlier& earlier : earlier_) restore(batch, earlier);
     clear();
 }

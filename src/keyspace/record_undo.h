@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "engine/store.h"
-#include "keyspace/page_overlay.h"
 
 namespace torc {
 
@@ -28,8 +27,8 @@ class RecordUndo {
     bool note(DbId physical, const KeyRef& key, bool is_written, int64_t now_ms);
     /// Keeps the changes. This or roll_back() must be called before the command's locks are released.
     void clear();
-    /// Restores the noted keys, by further changes in the batch.
-    void roll_back(WriteBatch& batch, PageOverlay& pages);
+    /// Restores the noted keys, by further changes in the batch. The PageOverlay must have been dropped.
+    void roll_back(WriteBatch& batch);
 
   private:
     struct Copy {

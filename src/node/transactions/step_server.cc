@@ -4,6 +4,7 @@
 
 #include "base/cluster_errors.h"
 #include "base/hashing/hash.h"
+#include "base/temporary_value.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/call.h"
 #include "keyspace/cells/cell_store.h"
@@ -12,27 +13,12 @@
 #include "keyspace/workspace/late_changes.h"
 #include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/gates.h"
-#include "node/local/dispatch/script_retry.h"
 #include "stats/stopwatch.h"
 #include "transaction/lock_table.h"
 #include "transaction/step_codec.h"
 
 namespace torc {
 namespace {
-
-/// Sets a variable until the end of the scope, which an exception may cause.
-template <class T>
-class TemporaryValue {
-  public:
-    TemporaryValue(T& variable, T value) : variable_(variable), usual_(std::exchange(variable, value)) {}
-    ~TemporaryValue() { variable_ = usual_; }
-    TemporaryValue(const TemporaryValue&) = delete;
-    TemporaryValue& operator=(const TemporaryValue&) = delete;
-
-  private:
-    T& variable_;
-    const T usual_;
-};
 
 /// Two leaderless coordinators may both apply a move. With equal dots, their copies merge into one.
 WriteStamp stamp_of_move(const AttemptId& attempt, int64_t time_ms) {
@@ -193,32 +179,26 @@ StepReply StepServer::apply_or_take_back(Call& call, const ShardStep& step) {
     };
     if (run.store.is_all_in_memory() || std::ranges::none_of(step.keys, is_in_pages))
         return apply(call, step);
-    run.cells->undo.begin_for(run.known, kSizeLimits.collection_bytes, run.now_ms);
-    const struct Recording {
-        CellUndo& undo;
-        ~Recording() { undo.end(); }
-    } recording{run.cells->undo};
+    worker_.savepoint.begin_with_named_keys();
+    const struct KeptAtEnd {
+        Savepoint& savepoint;
+        ~KeptAtEnd() { savepoint.keep(); }
+    } kept{worker_.savepoint};
     try {
         return apply(call, step);
     } catch (const PageIsDamaged& damage) {
-        if (!take_back(damage)) throw;
+        // Damage to an only copy would keep the keys locked for ever, so the step's changes stay.
+        const auto is_only_copy = [&](const KeyRef& key) {
+            return run.cells->is_only_copy(peers_.plans.ring(), key);
+        };
+        if (!worker_.savepoint.is_open() ||
+            (!damage.is_io_error && std::ranges::any_of(run.known, is_only_copy)))
+            throw;
+        worker_.savepoint.roll_back();
+        if (!damage.is_io_error)
+            for (const KeyRef& key : run.known) worker_.coordinator->check_pages(key.bytes);
         return {StepStatus::failed, "TRYAGAIN a page of a key can't be read"};
     }
-}
-
-/// Returns false if the step's changes must stay. Damage to an only copy would keep the keys locked for ever.
-bool StepServer::take_back(const PageIsDamaged& damage) {
-    RunningCommand& run = worker_.run;
-    const auto is_only_copy = [&](const KeyRef& key) {
-        return run.cells->is_only_copy(peers_.plans.ring(), key);
-    };
-    if (!damage.is_io_error && std::ranges::any_of(run.known, is_only_copy)) return false;
-    run.pages.drop();
-    if (!can_take_back_script(worker_)) return false;
-    take_back_changes(worker_);
-    if (!damage.is_io_error)
-        for (const KeyRef& key : run.known) worker_.coordinator->check_pages(key.bytes);
-    return true;
 }
 
 StepReply StepServer::apply(Call& call, const ShardStep& step) {

@@ -30,7 +30,6 @@ class StepServer final : public StepHost {
     std::string lack_of_room(ShardId shard) const;
     StepReply change_table(const Call& call, const ShardStep& step, int64_t* locked_ms = nullptr);
     StepReply apply_or_take_back(Call& call, const ShardStep& step);
-    bool take_back(const PageIsDamaged& damage);
     StepReply apply(Call& call, const ShardStep& step);
     bool have_arrived(const ShardStep& step, const DecodedChanges& changes) const;
     bool apply_move(const Call& call, const ShardStep& step, const DecodedChanges& changes);

@@ -5,7 +5,6 @@
 #include "commands/cluster_view.h"
 #include "commands/node_view.h"
 #include "engine/store.h"
-#include "keyspace/cells/cell_store.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/key_waits.h"
@@ -75,9 +74,8 @@ std::optional<size_t> ClientControl::publish_after_commit(const ClientState& cli
     constexpr size_t kMaxHeldBytes = size_t{64} << 20;
     WorkerCore& worker = registry_.core_of(client).worker;
     RunningCommand& run = worker.run;
-    const bool may_be_undone = run.is_linearizable || run.locks.is_optimistic() ||
-                               worker.workspace_run != nullptr ||
-                               (run.cells != nullptr && run.cells->undo.is_recording());
+    const bool may_be_undone =
+        run.is_linearizable || worker.workspace_run != nullptr || worker.savepoint.is_open();
     if (may_be_undone || (!run.news.events.empty() && run.news.message_bytes < kMaxHeldBytes)) {
         run.news.add_message(kind, channel, text);
         return worker.node.channels.receivers(client, kind, channel);

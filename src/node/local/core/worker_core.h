@@ -13,12 +13,12 @@
 #include "keyspace/cold_fetch.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/lock_plan.h"
-#include "keyspace/record_undo.h"
 #include "node/local/clients/client_thread.h"
 #include "node/local/clients/paused_clients.h"
 #include "node/local/core/active_expiry.h"
 #include "node/local/core/cluster_hooks.h"
 #include "node/local/core/node_core.h"
+#include "node/local/core/savepoint.h"
 #include "node/local/core/shared_frame.h"
 #include "node/local/psync/change_draft.h"
 
@@ -81,7 +81,7 @@ struct WorkerCore : ClientThread {
     bool has_no_room = false;    // over maxmemory, and nothing could be evicted
     bool out_of_memory = false;  // it may run elsewhere only (ClusterHooks::route)
     RunningCommand run;
-    RecordUndo undo{run.store};  // of an optimistic script on a single server
+    Savepoint savepoint{*this, run.store};
     WorkspaceRun* workspace_run = nullptr;  // set if it runs on private copies (dispatch/workspace_run.h)
     bool has_called_function = false;       // in a run that may be taken back (dispatch/script_retry.h)
     ChangeDraft effects;  // for followers

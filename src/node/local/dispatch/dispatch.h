@@ -9,6 +9,7 @@
 #include <span>
 
 #include "node/local/clients/client_core.h"
+#include "node/local/clients/reply_room.h"
 #include "node/local/core/worker_core.h"
 
 namespace torc {
@@ -18,6 +19,11 @@ enum class Outcome : uint8_t {
     again,    // not run: the connection is paused, see ClientCore::pause
     blocked,  // run, but the reply comes later
 };
+
+inline Outcome pause_for(ClientCore& client, Pause pause) {
+    client.pause = pause;
+    return Outcome::again;
+}
 
 inline Args words_of(const WorkerCore& worker, const Prepared& command) {
     return {worker.words.data() + command.first_word, command.word_count};
@@ -47,10 +53,17 @@ void prefetch_pages(WorkerCore& worker, const Prepared& first);
 /// after the last. Between the instructions of a slow script it releases nothing: the locks are the script's.
 Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command);
 void release_batch(WorkerCore& worker);
-/// Pauses the client until the lock that the worker has just failed to take is free.
-void park_client(WorkerCore& worker, ClientCore& client);
 /// Ends a command that hasn't run with this error.
 Outcome refuse_early(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view text);
+/// Runs a row and does nothing else. It may throw PageIsDamaged and KeyRefused.
+void run_row_under_locks(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args,
+                         ReplyRoom room);
+
+// ---- nested_commands.cc
+
+/// Runs a command that needs no data, while a script takes long on this thread. It touches neither the
+/// script's locks nor its pending changes.
+Outcome run_meanwhile(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args);
 /// TORC.WITH: dispatches the command behind the prefix, at the levels that the prefix says. Without a cluster every
 /// level is met by the one copy there is.
 Outcome dispatch_with(WorkerCore& worker, ClientCore& client, const Prepared& command);

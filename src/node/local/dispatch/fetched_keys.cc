@@ -1,11 +1,14 @@
+#include "node/local/dispatch/fetched_keys.h"
+#include "base/debug_check.h"
 #include "cluster/ring/cell_levels.h"
+#include "commands/cluster/cluster_scan.h"
+#include "commands/transactions.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cluster_state/own_share.h"
 #include "node/local/core/command_databases.h"
 #include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/disk_faults.h"
-#include "node/local/dispatch/dispatch.h"
-#include "node/local/dispatch/fetched_keys.h"
 
 #include <algorithm>
 #include <iterator>
@@ -82,29 +85,29 @@ bool replaces_first_key(WorkerCore& worker, const Prepared& command) {
 
 /// The newest record of the key `at` has no value any more. Where others have the key it stays as it is, for
 /// nobody may decide on what is left, until what they have takes its place: a client's command asks them.
-Fetched meet_damage(WorkerCore& worker, ClientCore& client, const Prepared& command,
-                    const ColdFetch::Key& key, const KeyRef& at) {
+Obstacle meet_damage(WorkerCore& worker, ClientCore& client, const Prepared& command,
+                     const ColdFetch::Key& key, const KeyRef& at) {
     const CommandSpec& spec = *command.spec;
-    if (may_ask_others(worker, client, spec, at.shard())) return Fetched::damaged;
+    if (may_ask_others(worker, client, spec, at.shard())) return Obstacle::damage;
     if (holds_pages(key.db)) {
         refuse_for_damaged_page(worker, client);
-        return Fetched::refused;
+        return Obstacle::refused;
     }
     const bool others_have_it = worker.coordinator != nullptr && worker.coordinator->has_others(at.shard());
     if (others_have_it && (spec.flags & kInternal) == 0) {
         client.reply.error("CORRUPT this node's copy of the key is damaged; see `torc check`");
-        return Fetched::refused;
+        return Obstacle::refused;
     }
-    if (refuse_damaged_linearizable(worker, client, at)) return Fetched::refused;
+    if (refuse_damaged_linearizable(worker, client, at)) return Obstacle::refused;
     if (others_have_it && (counts_own_copy(spec) || must_keep_damaged_record(worker, spec))) {
         if ((spec.flags & kNeedsOwnCopy) == 0) worker.coordinator->restore(key.name);
         client.reply.error("CORRUPT this node's copy of the key is damaged");
-        return Fetched::refused;
+        return Obstacle::refused;
     }
     // Whoever replaces or removes the value needn't read it; everyone else must be told.
     if (!others_have_it && !replaces_first_key(worker, command)) {
         client.reply.error("CORRUPT the stored value of this key is damaged; see `torc check`");
-        return Fetched::refused;
+        return Obstacle::refused;
     }
     Store& store = worker.run.store;
     store.begin(worker.batch, worker.now_ms);
@@ -113,40 +116,21 @@ Fetched meet_damage(WorkerCore& worker, ClientCore& client, const Prepared& comm
                                          : store.erase_cold(worker.batch, key.db, at, key.address,
                                                             *key.result, Store::Removal::deleted);
     store.commit(worker.batch);
-    if (!erased || !others_have_it) return Fetched::ready;  // not erased: it has changed, look again
+    if (!erased || !others_have_it) return Obstacle::none;  // not erased: it has changed, look again
     // This copy proves nothing any more: commands ask the others first until it was compared with theirs.
     if ((spec.flags & kHeals) == 0) worker.node.cluster->unsettle(at.shard());
-    return Fetched::ready;
+    return Obstacle::none;
 }
 
-Fetched meet_read_error(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, ShardId shard,
-                        const Error& error) {
+Obstacle meet_read_error(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, ShardId shard,
+                         const Error& error) {
     if ((spec.flags & kInternal) == 0 && waits_for_better_disk(worker, client, shard, DiskState::unreadable))
-        return Fetched::paused;
+        return Obstacle::paused;
     client.reply.error(std::string(kKeyReadFailed) + ": " + error.message);
-    return Fetched::refused;
+    return Obstacle::refused;
 }
 
-}  // namespace
-
-bool may_wait_for_sound_pages(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
-    return (spec.flags & kRunsCommands) == 0 && !spans_keyspace(spec) && !worker.run.known.empty() &&
-           may_ask_others(worker, client, spec, worker.run.known.front().shard());
-}
-
-void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client) {
-    client.reply.error(kDamagedPage);
-    if (worker.coordinator == nullptr) return;
-    for (const KeyRef& key : worker.run.known)
-        if (worker.coordinator->has_others(key.shard())) worker.coordinator->check_pages(key.bytes);
-}
-
-void refuse_key(WorkerCore& worker, ClientCore& client, const KeyRefused& refused) {
-    client.reply.error(refused.error);
-    if (refused.damaged) worker.coordinator->check_pages(*refused.damaged);
-}
-
-Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+Obstacle install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     const CommandSpec& spec = *command.spec;
     for (ColdFetch::Key& key : client.fetch.take_keys()) {
         const KeyRef at = make_key_ref(key.name, key.slot, worker.run.store.hash_seed());
@@ -158,8 +142,8 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
         const bool same_key = key.result && key.result->key == key.name;
         if (key.result && key.result->value_damaged && same_key) {
             (void)worker.run.store.install(key.db, at, key.address, *key.result);  // counts it
-            const Fetched met = meet_damage(worker, client, command, key, at);
-            if (met != Fetched::ready) return met;
+            const Obstacle met = meet_damage(worker, client, command, key, at);
+            if (met != Obstacle::none) return met;
             continue;
         } else if (!key.result) {
             if (key.result.error().kind != ErrorKind::corrupt)
@@ -168,12 +152,13 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
             // header.
             const Lookup now = worker.run.store.lookup_except(key.db, at, client.fetch.not_these());
             if (now.state == Lookup::State::cold && now.address == key.address) {
-                if (may_ask_others(worker, client, spec, at.shard())) return Fetched::damaged;
-                if (!holds_pages(key.db) && refuse_damaged_linearizable(worker, client, at)) return Fetched::refused;
+                if (may_ask_others(worker, client, spec, at.shard())) return Obstacle::damage;
+                if (!holds_pages(key.db) && refuse_damaged_linearizable(worker, client, at))
+                    return Obstacle::refused;
                 if (!may_pass_lost_record(worker, client, spec, key, at)) {
                     client.reply.error(
                         "CORRUPT a stored record that may be this key's is damaged; see `torc check`");
-                    return Fetched::refused;
+                    return Obstacle::refused;
                 }
                 client.fetch.not_these().push_back(key.address);
             }
@@ -185,9 +170,70 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
     }
     if (const auto& counted = client.fetch.task_result(); counted && !*counted && counts_keys(client, spec)) {
         client.reply.error(std::string(kWalkReadFailed) + counted->error().message);
-        return Fetched::refused;
+        return Obstacle::refused;
     }
-    return Fetched::ready;
+    return Obstacle::none;
+}
+
+}  // namespace
+
+void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client) {
+    client.reply.error(kDamagedPage);
+    if (worker.coordinator == nullptr) return;
+    for (const KeyRef& key : worker.run.known)
+        if (worker.coordinator->has_others(key.shard())) worker.coordinator->check_pages(key.bytes);
+}
+
+void refuse_key(WorkerCore& worker, ClientCore& client, const KeyRefused& refused) {
+    worker.run.news.for_replicas.clear();
+    client.reply.error(refused.error);
+    if (refused.damaged) worker.coordinator->check_pages(*refused.damaged);
+}
+
+Obstacle take_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command, Timing timing) {
+    const size_t mark = client.reply.position();
+    const uint64_t errors_before = client.reply.errors();
+    const Obstacle obstacle = install_fetched(worker, client, command);
+    worker.run.pages.cold.fetch = &client.fetch;
+    worker.run.pages.luck = client.fetch.luck;
+    if (obstacle != Obstacle::refused) return obstacle;
+    if (runs_queue(*command.spec)) end_transaction(*worker.node.transactions, *client.state);
+    account(worker, client, *command.spec, words_of(worker, command), timing, mark, errors_before);
+    apply_reply_mode(client, mark);
+    return obstacle;
+}
+
+void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    RunningCommand& run = worker.run;
+    run.walk.cold_names = &client.fetch.names();
+    run.walk.read_in_place = (spec.flags & kRunsCommands) != 0;
+    // The seed stays for all attempts of one command: the key that RANDOMKEY drew may have to be read first.
+    if (client.fetch.idle()) client.random = worker.rng.next();
+    run.walk.random = client.random;
+    run.walk.listing = client.fetch.take_listing();
+    run.walk.steps = client.fetch.steps;
+    run.walk.task_result = client.fetch.task_result();
+    if (worker.coordinator == nullptr) return;
+    // A forwarded command is one part of an answer for the whole cluster.
+    run.walk.own_shards_only =
+        client.feeder == nullptr && !has_tagged_cursor(spec) &&
+        walks_own_share(*client.state, worker.node.config.live, *run.topology, worker.node.cluster->self);
+    run.walk.serve_others = [&worker, &client] {
+        (void)worker.serve_meanwhile(client);
+        client.handle->wake();  // it has ignored its wake-ups meanwhile
+    };
+}
+
+Obstacle end_walk(WorkerCore& worker, ClientCore& client, size_t mark) {
+    RunningCommand::Walk walk = std::exchange(worker.run.walk, {});
+    if (!walk.is_unfinished()) return Obstacle::none;
+    client.reply.rewind(mark);
+    if (walk.lock_missed) return Obstacle::lock;
+    for (const LogAddress address : walk.wanted) client.fetch.want_name(address);
+    client.fetch.steps = std::move(walk.steps);
+    client.fetch.want_task(std::move(walk.task));
+    client.fetch.want_listing(std::move(walk.listing));
+    return Obstacle::disk;
 }
 
 void end_fetch(WorkerCore& worker, ClientCore& client) {
@@ -228,18 +274,33 @@ bool want_exact_counts(WorkerCore& worker, ClientCore& client, const CommandSpec
     return true;
 }
 
-bool want_pages(WorkerCore& worker, ClientCore& client) {
-    PageOverlay& pages = worker.run.pages;
-    client.fetch.luck = pages.luck;
+Obstacle meet_cold_page(WorkerCore& worker, ClientCore& client, size_t mark) {
+    TORC_DEBUG_CHECK(!worker.batch.is_touched());  // or the next run would repeat a change
+    client.fetch.luck = worker.run.pages.luck;
     client.fetch.count_miss();
-    pages.drop();
-    const auto wanted = std::exchange(pages.wanted, {});
+    const auto wanted = std::exchange(worker.run.pages.wanted, {});
+    worker.savepoint.roll_back_command();
+    client.reply.rewind(mark);
     const int64_t most = worker.node.config.live.maxmemory_bytes.load(std::memory_order_relaxed);
     const bool is_bounded = most != 0 && worker.coordinator == nullptr;  // a cluster's values have limits of their own
-    if (is_bounded && client.fetch.page_bytes > static_cast<uint64_t>(most)) return false;
+    if (is_bounded && client.fetch.page_bytes > static_cast<uint64_t>(most)) {
+        client.reply.error("OOM this command needs more of a value at once than 'maxmemory' allows");
+        return Obstacle::none;
+    }
     for (const PageOverlay::Wanted& page : wanted)
         client.fetch.want_key(page.db, {page.name, 0, page.slot}, page.address);
-    return true;
+    return Obstacle::disk;
+}
+
+Obstacle meet_damaged_page(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, size_t mark) {
+    worker.savepoint.roll_back_command();
+    client.reply.rewind(mark);
+    const std::vector<KeyRef>& keys = worker.run.known;
+    if (!worker.batch.is_touched() && (spec.flags & kRunsCommands) == 0 && !spans_keyspace(spec) &&
+        !keys.empty() && may_ask_others(worker, client, spec, keys.front().shard()))
+        return Obstacle::damage;
+    refuse_for_damaged_page(worker, client);
+    return Obstacle::none;
 }
 
 }  // namespace torc

@@ -4,26 +4,25 @@
 // On the worker's thread, under the command's locks.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 
 #include "keyspace/key_refused.h"
-#include "node/local/clients/client_core.h"
-#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/accounting.h"
+#include "node/local/dispatch/obstacles.h"
 
 namespace torc {
 
 inline constexpr std::string_view kDamagedPage =
     "CORRUPT a part of the stored value is damaged; see `torc check`";
 
-enum class Fetched : uint8_t {
-    ready,
-    refused,  // the error is written
-    damaged,  // a key of it, here: the other replicas are to be asked (ClusterHooks::ask_others())
-    paused,   // a read has failed, and the client waits for another replica (disk_faults.h)
-};
-/// Puts what the last round read into RAM, pinned.
-Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command);
+/// Puts what the last round read into RAM, pinned. A command that gets an error for it is counted with
+/// `timing`.
+Obstacle take_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command, Timing timing);
+
+/// Prepares a command that looks at keys which it doesn't name, such as SCAN or a script.
+void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec);
+/// A walk that lacked a lock or names on disk runs again, so its reply from `mark` on is taken back.
+Obstacle end_walk(WorkerCore& worker, ClientCore& client, size_t mark);
 
 /// The command must wait for the disk. Adds the keys of the commands that were parsed behind it to that
 /// round.
@@ -38,16 +37,14 @@ void end_fetch(WorkerCore& worker, ClientCore& client);
 /// unpins.
 void abandon_fetch(WorkerCore& worker, ClientCore& client);
 
-/// The command has met a damaged page while it ran, such as one that recovery couldn't rebuild. Returns true if it
-/// can run again once its keys have been fetched from the other replicas.
-bool may_wait_for_sound_pages(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
-/// Replies so. On a cluster the copies of the running command's keys are checked then.
+/// These two roll back a command that a page has interrupted, and its reply from `mark` on. The command runs
+/// again once the page has been fetched, or repaired from the other replicas. If that isn't possible, they
+/// write the error and return Obstacle::none.
+Obstacle meet_cold_page(WorkerCore& worker, ClientCore& client, size_t mark);
+Obstacle meet_damaged_page(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, size_t mark);
+/// Replies that a page is damaged. On a cluster the copies of the running command's keys are checked then.
 void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client);
 /// Replies with the error, and has a damaged key repaired.
 void refuse_key(WorkerCore& worker, ClientCore& client, const KeyRefused& refused);
-
-/// The command has met pages of a large value that are only on disk, and nothing has changed: it runs again when
-/// they're here. False when they would need more memory than there may be.
-bool want_pages(WorkerCore& worker, ClientCore& client);
 
 }  // namespace torc

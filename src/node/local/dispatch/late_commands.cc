@@ -64,11 +64,6 @@ bool node_commands_are_late(const ClientCore& client) {
                                   (has_irreversible_script(*client.state) && cluster->reaches_other_slots()));
 }
 
-Outcome wait(ClientCore& client) {
-    client.pause = Pause::replies;
-    return Outcome::again;
-}
-
 /// Runs EXEC without the late commands, and keeps its reply from the client. The reply may come later.
 Outcome run_others(WorkerCore& worker, ClientCore& client, const Prepared& exec, LateCommands& pending) {
     ClientState& state = *client.state;
@@ -181,7 +176,7 @@ bool has_late_commands(const ClientCore& client, const CommandSpec& spec) {
 
 Outcome begin_late_commands(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     using namespace late_commands_cc;
-    if (!client.replies->empty()) return wait(client);
+    if (!client.replies->empty()) return pause_for(client, Pause::replies);
     if (holds_for_any(client, *command.spec, migrates))
         if (const std::string why = refusal_of_migration(worker, *client.state); !why.empty())
             return refuse_early(worker, client, command, why);
@@ -205,18 +200,16 @@ Outcome begin_late_commands(WorkerCore& worker, ClientCore& client, const Prepar
 
 Outcome resume_late_commands(WorkerCore& worker, ClientCore& client) {
     using namespace late_commands_cc;
-    if (!client.replies->empty()) return wait(client);
-    if (worker.scripting != nullptr) {  // the worker's locks and batch are in use
-        client.pause = Pause::client_pause;
-        return Outcome::again;
-    }
+    if (!client.replies->empty()) return pause_for(client, Pause::replies);
+    if (worker.scripting != nullptr)  // the worker's locks and batch are in use
+        return pause_for(client, Pause::client_pause);
     LateCommands& pending = *client.late;
     const size_t mark = client.reply.position();
     if (pending.is_transaction && !ExecReplies(pending.exec_reply).has_run()) {
         client.reply.raw(pending.exec_reply);
     } else {
         if (!pending.has_started) start_job(worker, client, pending);
-        if (!pending.job->is_done.load()) return wait(client);
+        if (!pending.job->is_done.load()) return pause_for(client, Pause::replies);
         run_and_reply(worker, client, pending);
         if (worker.coordinator != nullptr && client.state->reply_mode == ReplyMode::on)
             worker.coordinator->confirm_subscriptions(client, mark);

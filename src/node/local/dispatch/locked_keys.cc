@@ -7,10 +7,7 @@
 #include "keyspace/cells/stored_locks.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "keyspace/cluster_state/transaction_state.h"
-#include "node/local/clients/client_core.h"
-#include "node/local/core/worker_core.h"
 #include "node/local/dispatch/command_keys.h"
-#include "node/local/dispatch/dispatch.h"
 #include "transaction/step_codec.h"
 
 namespace torc {
@@ -32,48 +29,49 @@ bool pause_for_lock(WorkerCore& worker, ClientCore& client, ShardId shard, int64
     return true;
 }
 
-LockCheck wait_for_lock(WorkerCore& worker, ClientCore& client, ShardId shard) {
-    return pause_for_lock(worker, client, shard, kMaxLockWaitMs) ? LockCheck{true}
-                                                                 : LockCheck{false, kKeyStaysLocked};
+Obstacle wait_for_lock(WorkerCore& worker, ClientCore& client, const Prepared& command, ShardId shard) {
+    if (pause_for_lock(worker, client, shard, kMaxLockWaitMs)) return Obstacle::paused;
+    return refuse_attempt(worker, client, command, kKeyStaysLocked);
 }
 
-LockCheck check_step(WorkerCore& worker, ClientCore& client, Args args) {
+Obstacle check_step(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
     const ShardId shard = worker.run.known.front().shard();
     const std::string_view bytes = args[kStepBytesAt];
-    if (worker.node.cluster->transactions->shards.tables(shard) == 0 || !may_meet_locks(bytes)) return {};
+    if (worker.node.cluster->transactions->shards.tables(shard) == 0 || !may_meet_locks(bytes))
+        return Obstacle::none;
     const std::optional<ShardStep> step = decode_step(bytes, args.subspan(kStepKeysAt));
-    if (!step) return {};  // the command reports the error
+    if (!step) return Obstacle::none;  // the command reports the error
     const LockVerdict verdict = StoredLocks(*worker.run.cells, shard, step->is_linearizable).judge(*step);
-    if (verdict == LockVerdict::free) return {};
+    if (verdict == LockVerdict::free) return Obstacle::none;
     // The executor must hear of the conflict before its request times out.
     const int64_t timeout_ms = worker.live.cluster_request_timeout_ms.load() * 3 / 4;
-    if (verdict == LockVerdict::wait && pause_for_lock(worker, client, shard, timeout_ms)) return {true};
-    return {false, kStepConflict};
+    if (verdict == LockVerdict::wait && pause_for_lock(worker, client, shard, timeout_ms))
+        return Obstacle::paused;
+    return refuse_attempt(worker, client, command, kStepConflict);
 }
 
-LockCheck check_flush(WorkerCore& worker, ClientCore& client, Args args) {
+Obstacle check_flush(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
     const std::optional<ShardId> flushed = flushed_shard(args[1]);
-    if (!flushed) return {};
+    if (!flushed) return Obstacle::none;
     const ShardId shard = *flushed;
     // The flush keeps this lock, so no key is locked in between.
-    if (!worker.locks.try_take_one(shard)) {
-        park_client(worker, client);
-        return {true};
-    }
+    if (!worker.locks.try_take_one(shard)) return Obstacle::lock;
     const bool is_locked = StoredLocks(*worker.run.cells, shard, client.cluster.entry.is_set()).is_locked({});
-    return is_locked ? wait_for_lock(worker, client, shard) : LockCheck{};
+    return is_locked ? wait_for_lock(worker, client, command, shard) : Obstacle::none;
 }
 
 }  // namespace
 
-LockCheck check_key_locks(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
-    if ((spec.flags & kTransactionStep) != 0) return check_step(worker, client, args);
-    if (&spec == &kFlushShardCommand) return check_flush(worker, client, args);
+Obstacle check_key_locks(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+    const CommandSpec& spec = *command.spec;
+    const Args args = words_of(worker, command);
+    if ((spec.flags & kTransactionStep) != 0) return check_step(worker, client, command, args);
+    if (&spec == &kFlushShardCommand) return check_flush(worker, client, command, args);
     // Other replicas' writes are merged regardless. An eviction spares a locked key by itself.
-    if (!is_replicated(spec) || &spec == &kEvictCommand) return {};
+    if (!is_replicated(spec) || &spec == &kEvictCommand) return Obstacle::none;
     if ((spec.flags & kReadonly) != 0 && client.state->readonly.load(std::memory_order_relaxed) &&
         !client.cluster.entry.is_set())
-        return {};  // the client accepts stale values
+        return Obstacle::none;  // the client accepts stale values
 
     const LockedShards& shards = worker.node.cluster->transactions->shards;
     for (const KeyRef& key : worker.run.known) {
@@ -81,9 +79,9 @@ LockCheck check_key_locks(WorkerCore& worker, ClientCore& client, const CommandS
         const bool has_patterns =
             holds_for_any(client, spec, [](const CommandSpec& row) { return row.key_pattern != nullptr; });
         if (is_locked_cell(worker.run, key.bytes, has_patterns))
-            return wait_for_lock(worker, client, key.shard());
+            return wait_for_lock(worker, client, command, key.shard());
     }
-    return {};
+    return Obstacle::none;
 }
 
 }  // namespace torc

@@ -42,7 +42,7 @@ bool try_lock_inner_command(WorkerCore& worker, const CommandSpec& spec, Args ar
 
 bool try_take_script_lock(WorkerCore& worker, const ClientCore& client) {
     if (!worker.locks.try_end_optimism()) return false;
-    if (!may_lack_keys(worker, client) && !may_meet_damage(worker)) keep_script(worker);
+    if (!may_lack_keys(worker, client) && !may_meet_damage(worker)) worker.savepoint.keep();
     return true;
 }
 

@@ -5,11 +5,10 @@
 #include <algorithm>
 #include <cctype>
 
+#include "base/io/log.h"
 #include "commands/absent_commands.h"
 #include "commands/command_table.h"
 #include "commands/transactions.h"
-#include "node/local/clients/client_core.h"
-#include "node/local/core/worker_core.h"
 
 namespace torc {
 namespace {
@@ -34,13 +33,20 @@ std::string unknown_command(Args args) {
     return text + beginning;
 }
 
-std::string unknown_subcommand(const CommandSpec& container, Args args) {
-    return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", shown(args[1], 128),
-                       upper_case(container.name));
-}
-
-bool is_web_request(Args args) {
-    return word_is(args[0], "post") || word_is(args[0], "host:");
+Outcome refuse_unknown(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+    const Args args = words_of(worker, command);
+    // A page in somebody's browser can send a POST to a port of this machine, with commands in its body.
+    if (word_is(args[0], "post") || word_is(args[0], "host:")) {
+        log_warning(
+            "Closing {}: it sent an HTTP request. Somebody may be using a browser to reach this server",
+            client.state->address);
+        client.state->close_asap = true;
+        return Outcome::done;
+    }
+    if (command.container == nullptr) return refuse_early(worker, client, command, unknown_command(args));
+    return refuse_early(worker, client, command,
+                        fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", shown(args[1], 128),
+                                    upper_case(command.container->name)));
 }
 
 std::string full_name(const Prepared& command) {

@@ -5,17 +5,14 @@
 
 #include "commands/args.h"
 #include "commands/command.h"
-#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/dispatch.h"
 #include "resp/reply.h"
 
 namespace torc {
 
-struct ClientCore;
-
 std::string unknown_command(Args args);
-std::string unknown_subcommand(const CommandSpec& container, Args args);
-/// A page in somebody's browser can send a POST to a port of this machine, with commands in its body.
-bool is_web_request(Args args);
+/// Replies that there is no such command or subcommand, or closes a connection that has sent HTTP.
+Outcome refuse_unknown(WorkerCore& worker, ClientCore& client, const Prepared& command);
 /// The command as error texts call it: "config|get".
 std::string full_name(const Prepared& command);
 

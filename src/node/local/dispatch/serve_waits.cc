@@ -81,8 +81,7 @@ Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& waiter)
         note_effects(worker, {*wait.spec, args, output.view(), worker.now_ms, keys});
         name_events(*wait.spec, args, worker.now_ms, worker.run.news);
     } catch (const PageIsDamaged&) {
-        pages.drop();
-        worker.run.news.take_back();
+        worker.savepoint.roll_back_command();
         output.clear();
         reply.error(kDamagedPage);
     }

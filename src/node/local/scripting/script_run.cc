@@ -157,7 +157,7 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     if (client_.worker.workspace_run != nullptr)
         return spans_keyspace(spec) && !walks_keys(spec) ? kWalks : "";
     if (client_.cluster.attempt.is_behind && (is_irreversible(spec) || uses_undeclared_keys(spec, words))) {
-        runs_again_ = can_take_back_script(client_.worker);
+        runs_again_ = client_.worker.savepoint.is_open();
         // Only a script that has changed too much to be taken back gets this error, and it must not be
         // resent.
         return "ERR This node is catching up, so the script can use only the keys that it declares";
@@ -224,7 +224,7 @@ std::string ScriptRun::refuse_other_slots(std::string_view why) {
     const ClusterHooks& cluster = *client_.worker.coordinator;
     if (cluster.reaches_other_slots()) {
         if (cluster.may_switch()) node_.cluster->switch_request.make("script");
-        runs_again_ = can_take_back_script(client_.worker);
+        runs_again_ = client_.worker.savepoint.is_open();
         if (!runs_again_) return fmt::format("{}. The script's earlier writes could not be undone", why);
     }
     return fmt::format("{}. {}", why, cluster.several_slots_remedy());
@@ -302,7 +302,7 @@ bool ScriptRun::try_take_keys(const CommandSpec& spec, Args words) {
         return false;
     take_keys(spec, words);
     if (node_.cluster != nullptr && node_.cluster->has_lock_tables() && meets_locked_key(spec, words)) {
-        runs_again_ = can_take_back_script(worker);
+        runs_again_ = worker.savepoint.is_open();
         throw KeyRefused{"ERR A transaction has locked a key that the script doesn't declare"};
     }
     return !is_optimistic() || record_inner_command(worker, client_, spec, words) || lock_scripts_or_retry();
@@ -337,7 +337,7 @@ bool ScriptRun::try_lock_scripts() {
 
 bool ScriptRun::lock_scripts_or_retry() {
     if (try_lock_scripts()) return true;
-    runs_again_ = client_.needs_script_lock = can_take_back_script(client_.worker);
+    runs_again_ = client_.needs_script_lock = client_.worker.savepoint.is_open();
     if (runs_again_) node_.running_script.conflicts.fetch_add(1, std::memory_order_relaxed);
     return false;
 }
