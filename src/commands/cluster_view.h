@@ -89,7 +89,7 @@ struct ClusterPicture {
     uint64_t epoch = 0;
     uint32_t replication_factor = 0;   // per datacenter
     Coordinators coordinators = Coordinators::automatic;  // as the ring is set
-    bool decides_as_one = false;                          // one node does coordinate all keys
+    bool has_one_coordinator = false;                     // one node does coordinate all keys
     std::vector<ClusterNode> nodes;    // this one too; each once
     std::vector<ClusterRange> ranges;  // in slot order; without a ring none, else all slots
     std::optional<ClusterMove> move;

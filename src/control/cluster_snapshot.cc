@@ -172,7 +172,7 @@ void SnapshotMaker::refresh(int64_t clock_skew_ms, bool is_draining) {
         state.cluster_id != 0 ? state.replication_factor : state_.settings.replication_factor;
     picture.last_swap_epoch = state.last_swap ? state.last_swap->epoch : 0;
     picture.coordinators = state.coordinators;
-    picture.decides_as_one = ring.decides_as_one();
+    picture.has_one_coordinator = ring.traits().has_one_coordinator;
     picture.shards_without_leader =
         leader_reach_.count_unreachable(*state_.settings.level_host, picture.self, *topology, at.monotonic_ms);
     add_nodes(picture, *topology, is_draining);

@@ -34,11 +34,12 @@ Coordinator::Coordinator(WorkerCore& worker)
       sync_(worker, peers_, reconciler_),
       rules_(worker),
       forwarder_(peers_, rules_, worker.rng),
-      router_({peers_, rules_, forwarder_, packer_, reconciler_, sync_.catch_up(), *worker.node.transactions,
-               worker.node.renamed}),
+      leaderless_({peers_, rules_, forwarder_, packer_, reconciler_, sync_.catch_up(),
+                   *worker.node.transactions, worker.node.renamed}),
       linearizable_(std::make_unique<LinearizableLayer>(LinearizableLayer::Parts{
-          worker, peers_, groups_, rules_, packer_, forwarder_, router_, make_executor_})),
-      transactions_(std::make_unique<TransactionLayer>(worker, peers_, rules_, forwarder_, router_)),
+          worker, peers_, groups_, rules_, packer_, forwarder_, leaderless_, make_executor_})),
+      transactions_(std::make_unique<TransactionLayer>(worker, peers_, rules_, forwarder_, leaderless_)),
+      router_(peers_, rules_, leaderless_, linearizable_->router(), transactions_->router()),
       server_(peers_, sync_, make_executor_, worker.node.renamed) {
     cells_.page_later = [this](std::string_view key) { page_whole_in_background(peers_, key); };
     cells_.size_limits = &peers_.links.size_limits();
@@ -176,10 +177,6 @@ void Coordinator::ran(ClientCore& client, const Prepared& command, Args args, si
     if (is_held) SubscriberSync::queue_held_reply(client, mark);
 }
 
-bool Coordinator::has_transactions() const {
-    return transactions_->is_available();
-}
-
 void Coordinator::end_watch(ClientCore& client) {
     forwarder_.end_watch(client);
     if (client.cluster.linearizable != nullptr) linearizable_->end_watch(client);
@@ -215,7 +212,7 @@ void Coordinator::ask_others(ClientCore& client, const Prepared& command, Args a
     if (is_linearizable_cell(peers_.plans.ring(), keys.front().bytes))
         return peers_.runner.check_linearizable(client, keys);
     std::string no_error;
-    router_.fetch_corrupt_keys({client, command, args, no_error}, keys.front().shard());
+    leaderless_.fetch_corrupt_keys({client, command, args, no_error}, keys.front().shard());
 }
 
 void Coordinator::on_link_up(BusLink& socket) {

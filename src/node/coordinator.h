@@ -29,7 +29,7 @@
 #include "node/message_flush.h"
 #include "node/peers/peer_layer.h"
 #include "node/replica/replica_server.h"
-#include "node/routing/router.h"
+#include "node/router.h"
 #include "node/routing/walk_admission.h"
 
 namespace torc {
@@ -95,9 +95,10 @@ class Coordinator final : public ClusterHooks, public BusUser {
         peers_.invalidations.report(changes, sender);
     }
 
-    bool may_switch() const override { return router_.coordinator_switch().may_switch(); }
-    bool has_transactions() const override;
-    std::string_view several_slots_remedy() const override { return router_.coordinator_switch().remedy(); }
+    ModeTraits mode() const override { return usable_mode(peers_); }
+    std::string_view several_slots_remedy() const override {
+        return leaderless_.coordinator_switch().remedy();
+    }
     std::string_view refusal_of_walk(const ClientCore& client, const CommandSpec& spec, Args args) override {
         return refusal_of_own_walk(peers_, client, spec, args);
     }
@@ -159,9 +160,10 @@ class Coordinator final : public ClusterHooks, public BusUser {
     ShardSync sync_;
     CommandRules rules_;
     Forwarder forwarder_;
-    Router router_;
+    LeaderlessRouters leaderless_;
     const std::unique_ptr<LinearizableLayer> linearizable_;
     const std::unique_ptr<TransactionLayer> transactions_;
+    Router router_;
     ReplicaServer server_;
     std::vector<ArrivedMessage> arrived_;  // scratch: the next messages of the frame
     bool has_new_acks_ = false;            // a client may WAIT for them

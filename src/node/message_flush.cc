@@ -64,7 +64,8 @@ Publisher publisher_of(const RouteInput& in) {
 
 bool MessageFlush::try_hold(const RouteInput& in) {
     const RingTable& ring = peers_.plans.ring();
-    if (!in.is_from_client() || in.client.state->source_epoch != 0 || !ring.decides_as_one()) return false;
+    if (!in.is_from_client() || in.client.state->source_epoch != 0 || !ring.traits().has_one_coordinator)
+        return false;
     const Publisher next = publisher_of(in);
     Publisher& last = in.client.cluster.last_publisher;
     if (last == Publisher::none) last = next;

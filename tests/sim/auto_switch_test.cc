@@ -57,7 +57,7 @@ TEST_F(AutoSwitch, NoKeylessCommandLeavesAScriptHalfDone) {
     EXPECT_THAT(
         call(1, "MULTI\r\nCONFIG SET timeout 99\r\nEVAL \"return 1\" 1 " + keys[0] + "\r\nEXEC", 100 * kMs),
         testing::EndsWith("+OK\r\n:1\r\n"));
-    ASSERT_TRUE(ring(1).may_switch());
+    ASSERT_EQ(ring(1).mode(), RingMode::undecided);
     const auto after = [&](const std::string& command, const std::string& key) {
         return send(1, 1, "MULTI\r\n" + command + "\r\n" + count_both(key, other + key) + "\r\nEXEC");
     };
@@ -116,7 +116,7 @@ TEST_F(AutoSwitch, AWatchHoldsOnTheNodeThatStaysCoordinator) {
             const std::string key = keys_of({asked}, 1).front(), other = keys_of({2}, 1).front();
             const std::string queued =
                 is_script ? count_both(key, other) : "INCR " + key + "\r\nINCR " + other;
-            ASSERT_TRUE(core(asked).topology()->ring->may_switch());
+            ASSERT_TRUE(core(asked).topology()->ring->traits().may_switch);
             EXPECT_THAT(call(asked, "WATCH " + key + "\r\nMULTI\r\n" + queued + "\r\nEXEC", 2 * kS),
                         testing::ContainsRegex("QUEUED\r\n\\*[12]\r\n:"))
                 << asked << ": " << queued;
@@ -191,7 +191,7 @@ TEST_F(PagedScript, ItRunsOnceOnAllReplicas) {
     fill("a");
     fill("b");
     ASSERT_EQ(run(asked_, "W all", "a", change_and_count(tag_)), ":1\r\n");
-    ASSERT_TRUE(core(asked_).topology()->ring->may_switch());
+    ASSERT_TRUE(core(asked_).topology()->ring->traits().may_switch);
     ASSERT_EQ(run(asked_, "W all", "b", change_and_count("other"), 3 * kS), ":1\r\n");
     const std::string expected = contents(asked_, "a");
     for (const unsigned machine : {0U, 1U, 2U}) {

@@ -404,9 +404,9 @@ TEST_F(ClusterWalks, SortAcrossSlotsWorksWhereEveryNodeHasEveryKey) {
         EXPECT_EQ(call(1, command), sorted);
         set_coordinators("AUTO");
         EXPECT_EQ(call(1, "SORT {t}none GET {t}*"), "*0\r\n");
-        EXPECT_FALSE(core(1).topology()->ring->decides_as_one());
+        EXPECT_FALSE(core(1).topology()->ring->traits().has_one_coordinator);
         EXPECT_EQ(call(1, command), sorted);
-        EXPECT_TRUE(core(1).topology()->ring->decides_as_one());
+        EXPECT_TRUE(core(1).topology()->ring->traits().has_one_coordinator);
     }
 }
 

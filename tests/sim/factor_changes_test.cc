@@ -44,7 +44,7 @@ TEST_P(FactorChanges, ClientsCarryOnAndEachKeyGetsSoManyCopies) {
         ASSERT_EQ(ask(1, fmt::format("TORC.RING REPLICATION-FACTOR {}", factor)), "+OK\r\n");
         ASSERT_NO_FATAL_FAILURE(count_until_factor_is(factor));
         EXPECT_EQ(stored_copies(), kCounters * factor);
-        EXPECT_EQ(core(0).topology()->ring->decides_as_one(), !GetParam().is_sharded);
+        EXPECT_EQ(core(0).topology()->ring->traits().has_one_coordinator, !GetParam().is_sharded);
         EXPECT_THAT(ask(2, "CONFIG GET replication-factor"), testing::EndsWith(bulk(std::to_string(factor))));
     }
     for (unsigned key = 0; key < kCounters; ++key) {

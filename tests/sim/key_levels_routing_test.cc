@@ -39,6 +39,24 @@ TEST_F(KeyLevelsRouting, OnlyCommandsThatAreSplitAnywayMayMixLevels) {
     EXPECT_EQ(ask(client, {"EXISTS lock:a lock:b cache"}), ":0\r\n");
 }
 
+TEST_F(KeyLevelsRouting, ALinearizablePipelineKeepsItsOrderBeforeTheSwitchToOneCoordinator) {
+    constexpr int kKeys = 12;
+    switch_level("ADD lock:");
+    const auto key = [](int number) { return "lock:" + std::to_string(number); };
+    std::vector<std::string> writes;
+    for (int i = 0; i < kKeys; ++i) {
+        ASSERT_EQ(ask(0, "DEL " + key(i)), ":0\r\n");  // its group now has a leader
+        writes.push_back("SET " + key(i) + " 1");
+    }
+    ASSERT_EQ(ring(0).mode(), RingMode::undecided);
+    cluster_.net.set_clog(0, 1, 300 * kMs);
+    write(connect(0), writes);
+    cluster_.run_for(20 * kMs);
+    std::string shown;
+    for (int i = kKeys - 1; i >= 0; --i) shown += ask(2, "EXISTS " + key(i)).at(1);
+    EXPECT_THAT(shown, testing::MatchesRegex("0+1*")) << "from the last key to the first";
+}
+
 TEST_F(KeyLevelsRouting, AFlushGoesInStepsAndOutlivesItsClient) {
     switch_level("ADD lock:");
     std::string mset = "MSET";

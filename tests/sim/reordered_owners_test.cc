@@ -25,7 +25,7 @@ TEST_F(ReorderedOwners, AKeyWithOneCopyIsFoundThroughoutASwitch) {
             replies.push_back(send(i % 3, 1, fmt::format("{} k{}{}", i % 2 == 0 ? "GET" : "INCR", mode, i)));
             cluster_.run_for(kMs);
         }
-        ASSERT_EQ(core(0).topology()->ring->decides_as_one(), mode == "ONE");
+        ASSERT_EQ(core(0).topology()->ring->traits().has_one_coordinator, mode == "ONE");
         cluster_.run_for(5 * kS);
         for (unsigned i = 0; i < kKeys; ++i)
             EXPECT_EQ(*replies[i], i % 2 == 0 ? "$1\r\n1\r\n" : ":2\r\n") << mode << i;

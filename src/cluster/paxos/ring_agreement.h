@@ -45,7 +45,7 @@ struct RingStep {
         force_remove,
         set_replication,
         set_coordination,  // an operator's choice
-        switch_to_one,     // for a command that needs several slots; only if RingState::may_switch()
+        switch_to_one,     // for a command that needs several slots; only in RingMode::undecided
         make_first,        // a manual failover (make_first_owner())
         make_joint,        // this and the following: cluster/ring/level_steps.h
         begin_switch,

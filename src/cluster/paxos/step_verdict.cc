@@ -131,7 +131,8 @@ StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {
 /// A move is no obstacle: every owner holds every shard before and after it, so only their order changes.
 StepVerdict judge_switch(const RingState& ring, NodeId coordinator) {
     if (ring.coordinators == Coordinators::one) return done("one node coordinates");
-    if (!ring.may_switch()) return refused("the ring can no longer switch to one coordinator by itself", true);
+    if (ring.mode() != RingMode::undecided)
+        return refused("the ring can no longer switch to one coordinator by itself", true);
     if (ring.regroups_with(Coordinators::one)) return refused(std::string(kNeedsLevelSwitch), true);
     RingState next = ring;
     ++next.epoch;

@@ -16,7 +16,7 @@ Result<void> check_colocation(const RingState& ring, const ColocationEdit& edit)
     const Result<ColocationRules> wanted = ring.colocation.rules_after(edit);
     if (!wanted) return fail(wanted.error());
     if (*wanted == ring.colocation.rules) return {};
-    if (!ring.has_transactions())
+    if (!mode_row(ring.mode()).traits.has_transactions)
         return fail(ErrorKind::refused,
                     "keys can change their slots only on a sharded ring with transactions");
     // Each datacenter has its own leaderless locks, so none could keep the others from a key that it moves.

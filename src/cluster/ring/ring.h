@@ -27,6 +27,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "cluster/ring/linearizable_keys.h"
+#include "cluster/ring/ring_mode.h"
 #include "cluster/wire/colocation.h"
 #include "cluster/wire/database_numbers.h"
 #include "cluster/wire/node_id.h"
@@ -156,10 +157,9 @@ struct RingState {
     bool is_spare(NodeId id) const;
     /// True if a further node in this datacenter has to be a spare.
     bool takes_spares(std::string_view datacenter) const;
-    /// True if the first command that needs several slots may switch this ring to one coordinator.
-    bool may_switch() const;
-    /// True if commands on several slots run as transactions, because the ring is sharded or about to be.
-    bool has_transactions() const;
+    /// While nodes join or leave, the mode is `one` or `undecided` only if it is so before and after the
+    /// move.
+    RingMode mode() const;
     bool has_spares() const;
     /// True if all shards would have the same owners in one order under that setting, also after the move.
     bool allows_one_group(Coordinators setting) const;
@@ -232,14 +232,11 @@ class RingTable {
     /// Who decides for the shard in health, as that datacenter sees it: its own first owner, else the first
     /// of all; 0: nobody.
     NodeId first_owner(ShardId shard, std::string_view datacenter) const;
-    /// Has every shard the same owners in the same order, now and once the move is finished? Then one node decides
-    /// about all keys, and when it's gone the next one does.
-    bool decides_as_one() const { return decides_as_one_; }
-    /// RingState::may_switch(), computed once.
-    bool may_switch() const { return may_switch_; }
-    bool has_transactions() const { return has_transactions_; }
-    /// True if every node publishes the events of all keys, and counts all subscribers.
-    bool acts_as_one_server() const { return decides_as_one_ || state_.coordinators == Coordinators::grown; }
+    RingMode mode() const { return mode_; }
+    /// Those of the mode, with two additions. A ring whose shards all have the same owners in the same order,
+    /// as with a single owner, has one coordinator in any mode. And a ring that has grown still acts as one
+    /// server after it has shrunk again.
+    const ModeTraits& traits() const { return traits_; }
     /// False if all keys are leaderless, and no switch is under way.
     bool has_levels() const { return !state_.linearizable.empty() || state_.level_switch.has_value(); }
     /// `key` as clients name it, without its database.
@@ -275,7 +272,8 @@ class RingTable {
     bool have_one_order(const Lists& lists) const;
 
     RingState state_;
-    bool decides_as_one_ = false, may_switch_ = false, has_transactions_ = false;
+    RingMode mode_;
+    ModeTraits traits_;
     bool is_regrouping_ = false;  // by the ring's level switch
     std::vector<NodeId> nodes_;
     std::vector<Share> shares_;  // by id, as the members are

@@ -49,16 +49,14 @@ bool RingState::takes_spares(std::string_view datacenter) const {
            token_owners(*this, tokens)[datacenter].size() == replication_factor;
 }
 
-bool RingState::may_switch() const {
-    const bool is_automatic =
-        coordinators == Coordinators::automatic || (coordinators == Coordinators::grown && !has_spares());
-    return is_automatic && !colocation.is_changing() && allows_one_group(Coordinators::one);
-}
-
-bool RingState::has_transactions() const {
-    if (colocation.is_changing()) return true;
-    return coordinators != Coordinators::all && !members.empty() && !allows_one_group(coordinators) &&
-           !may_switch();
+RingMode RingState::mode() const {
+    const bool has_grown = coordinators == Coordinators::grown;
+    if (!colocation.is_changing()) {  // a moving key needs transactions
+        if (members.empty() || allows_one_group(coordinators)) return RingMode::one;
+        if (coordinators == Coordinators::all) return RingMode::all;
+        if (allows_one_group(Coordinators::one) && !(has_grown && has_spares())) return RingMode::undecided;
+    }
+    return has_grown ? RingMode::grown : RingMode::sharded;
 }
 
 bool RingState::has_several_datacenters() const {

@@ -137,7 +137,8 @@ Result<RingState> begin_join(const RingState& ring, const RingMember& joiner) {
     next.move = {RingMove::Kind::join, joiner.id, 0, {}};
     next.move->tokens = tokens_after_join(without_spares(next), next.tokens, joiner.id, next.replication_factor);
     // The one coordinator stays, since its clients would otherwise have to move or be forwarded.
-    if (const RingTable present(ring); ring.coordinators == Coordinators::one && present.decides_as_one())
+    if (const RingTable present(ring);
+        ring.coordinators == Coordinators::one && present.traits().has_one_coordinator)
         if (const auto kept = make_first_owner(*finish_move(next), present.owners(0).front()))
             next.move->tokens = kept->tokens;
     return next;

@@ -19,14 +19,19 @@ size_t holders_of(const std::vector<Token>& tokens) {
 
 }  // namespace
 
-RingTable::RingTable(RingState state) : state_(std::move(state)), owners_{}, next_owners_{}, walks_{} {
+RingTable::RingTable(RingState state)
+    : state_(std::move(state)),
+      mode_(state_.mode()),
+      traits_(mode_row(mode_).traits),
+      owners_{},
+      next_owners_{},
+      walks_{} {
     nodes_.reserve(kShards * (state_.members.size() + (state_.move ? state_.next_factor() : 0)));
     place(state_.tokens, state_.replication_factor, owners_, &walks_);
     next_owners_ = owners_;
     if (state_.move) place(state_.move->tokens, state_.next_factor(), next_owners_, nullptr);
-    decides_as_one_ = have_one_order(owners_) && have_one_order(next_owners_);
-    may_switch_ = state_.may_switch();
-    has_transactions_ = state_.has_transactions();
+    traits_.has_one_coordinator |= have_one_order(owners_) && have_one_order(next_owners_);
+    traits_.acts_as_one_server |= traits_.has_one_coordinator || state_.coordinators == Coordinators::grown;
     is_regrouping_ = state_.level_switch && state_.regroups_with(state_.level_switch->coordinators);
     for (const RingMember& member : state_.members) shares_.push_back({member.id, {}, {}});
     const auto share_of = [this](NodeId id) { return std::ranges::lower_bound(shares_, id, {}, &Share::id); };

@@ -185,7 +185,7 @@ void cluster_nodes(Call& call, ClusterView& view) {
     if (master == nullptr && takes_replicas_from_lines(call.client)) text += lines_of_replicas(map);
     // The only primary and its replicas serve SYNC as they do for any Redis replica.
     const ClusterNode* const self = picture.node(picture.self);
-    const bool has_all_keys = picture.decides_as_one && self != nullptr && self->in_ring && !self->spare;
+    const bool has_all_keys = picture.has_one_coordinator && self != nullptr && self->in_ring && !self->spare;
     call.client.listed_shards = has_all_keys ? nullptr : std::make_unique<ShardSet>(own_mapped_shards(map));
     call.reply.verbatim("txt", text);
 }

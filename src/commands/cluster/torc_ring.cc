@@ -69,7 +69,10 @@ void reply_move(ReplyWriter& reply, const ClusterMove& move, int64_t now_ms) {
 
 void reply_coordinators(ReplyWriter& reply, const ClusterPicture& picture) {
     const bool wants_one = picture.coordinators == Coordinators::one;
-    reply_field(reply, "coordinators", picture.decides_as_one ? "one" : wants_one ? "one, once it can" : "all");
+    reply_field(reply, "coordinators",
+                picture.has_one_coordinator ? "one"
+                : wants_one                 ? "one, once it can"
+                                            : "all");
 }
 
 /// The fields that follow `move`, so that the earlier ones keep their places.
@@ -97,7 +100,7 @@ void ring(Call& call, ClusterView& view) {
     const ClusterPicture picture = view.picture();
     const auto shares = shares_of(picture);
     ReplyWriter& reply = call.reply;
-    reply.map(13);
+    reply.map(14);
     reply_field(reply, "cluster-id", fmt::format("{:016x}", picture.cluster_id));
     reply_field(reply, "epoch", picture.epoch);
     reply_field(reply, "replication-factor", picture.replication_factor);
@@ -117,8 +120,11 @@ void ring(Call& call, ClusterView& view) {
     else
         reply.null();
     reply_setting_and_spares(reply, picture);
-    reply_levels(reply, view.ring());
-    reply_field(reply, "transactions", view.ring().has_transactions() ? "yes" : "no");
+    const RingState state = view.ring();
+    const ModeRow mode = mode_row(state.mode());
+    reply_levels(reply, state);
+    reply_field(reply, "transactions", mode.traits.has_transactions ? "yes" : "no");
+    reply_field(reply, "mode", mode.name);
 }
 
 void reply_founding(Call& call, const std::optional<Result<void>>& outcome) {

@@ -320,9 +320,10 @@ void LevelSwitcher::regroup_if_wanted(const Topology& topology, int64_t now_ms) 
     if (ring.linearizable.empty() || ring.has_one_group || ring.is_switching() ||
         now_ms < next_regrouping_ms_ || ring.member(cluster_.self) == nullptr)
         return;
-    const bool is_set = ring.coordinators == Coordinators::one && topology.ring->decides_as_one() &&
+    const bool is_set = ring.coordinators == Coordinators::one &&
+                        topology.ring->traits().has_one_coordinator &&
                         ring.members.front().id == cluster_.self && ring.regroups_with(Coordinators::one);
-    if (!is_set && !topology.ring->may_switch()) return;
+    if (!is_set && !topology.ring->traits().may_switch) return;
     if (changes_.current() || !obstacle_to(topology, {ring.linearizable, Coordinators::one}).text.empty())
         return;
     if (!is_set) {

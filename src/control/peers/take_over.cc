@@ -125,7 +125,7 @@ void TakeOver::claim(const Topology& topology, int64_t now_ms) {
     // A withdrawal is a claim too, and must name no shard that a held node won't take.
     const ShardSet proven = (is_held_ ? settled & ~fresh : settled) & owned;
     // Where one node decides about all keys it takes all shards at once: else commands of several would find none.
-    const bool takes_all = !topology.ring->decides_as_one() || proven == owned;
+    const bool takes_all = !topology.ring->traits().has_one_coordinator || proven == owned;
     const ShardSet wanted = takes_all ? fresh & proven : ShardSet();
     // Of what isn't its own yet, a node decides nothing.
     for_each_shard(fresh & ~owned, [&](ShardId shard) { cluster_.take(shard, now_ms, unsettles); });

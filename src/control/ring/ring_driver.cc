@@ -29,7 +29,7 @@ bool waits_for_lost_member(const ControlState& state, const RingState& ring) {
 }
 
 void log_switch_to_one(const RingState& ring) {
-    if (RingTable(ring).decides_as_one())
+    if (RingTable(ring).traits().has_one_coordinator)
         log_notice(
             "The ring has switched to one coordinator for all slots. TORC.RING COORDINATORS ALL undoes that");
     else
@@ -274,7 +274,8 @@ void RingDriver::make_primary(NodeId id) {
 void RingDriver::request_switch_for_sentinel() {
     if (state_.settings.sentinel_port == 0 || !cluster_.switch_request.is_allowed()) return;
     const RingState& ring = state_.ring();
-    if (ring.member(cluster_.self) == nullptr || ring.move || ring.is_switching() || !ring.may_switch())
+    if (ring.member(cluster_.self) == nullptr || ring.move || ring.is_switching() ||
+        ring.mode() != RingMode::undecided)
         return;
     const auto can_switch = [&](const RingMember& member) {
         return member.id == cluster_.self ||
@@ -288,7 +289,7 @@ void RingDriver::switch_if_wanted() {
     // With linearizable keys the LevelSwitcher takes the request.
     if (state_.keeper.is_busy() || cluster_.topology()->ring->has_levels()) return;
     const std::string reason = cluster_.switch_request.take();
-    if (reason.empty() || !state_.ring().may_switch() ||
+    if (reason.empty() || state_.ring().mode() != RingMode::undecided ||
         state_.member_older_than(bus_since::kSpares) != nullptr)
         return;
     log_notice("{} (cluster-coordinators auto)", reason);

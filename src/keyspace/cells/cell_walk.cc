@@ -60,7 +60,7 @@ bool CellWalk::covers(ShardId shard) const {
     // A command must not see a part of the keys because its term ends while it runs.
     if (run_.is_linearizable && run_.topology->ring->state().has_one_group) return true;
     // A transaction or script runs on one node, which answers for all keys.
-    if (run_.pages.cold.read_in_place && run_.topology->ring->decides_as_one())
+    if (run_.pages.cold.read_in_place && run_.topology->ring->traits().has_one_coordinator)
         return run_.topology->ring->owned(cluster.self).test(shard);
     return shown_owner(*run_.topology, cluster, shard) == cluster.self;
 }

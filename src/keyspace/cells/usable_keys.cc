@@ -61,7 +61,8 @@ std::string_view refusal_of_own_copy(const RunningCommand& run, std::string_view
     const ClusterCore& cluster = run.cells->cluster();
     const SlotId slot = key_slot(key);
     const ShardId shard = shard_of(slot);
-    if (!ring.decides_as_one() && std::ranges::find(run.known, slot, &KeyRef::slot) == run.known.end()) {
+    if (!ring.traits().has_one_coordinator &&
+        std::ranges::find(run.known, slot, &KeyRef::slot) == run.known.end()) {
         if (ring.owners(shard).size() < ring.state().members.size()) return kPatternOfOtherSlot;
         if (!cluster.settled(shard)) return kKeyIsCatchingUp;
     }

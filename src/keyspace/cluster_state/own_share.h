@@ -24,7 +24,7 @@ inline NodeId mapped_primary(const Topology& topology, NodeId self, ShardId shar
 inline bool walks_own_share(const ClientState& client, const LiveSettings& live, const Topology& topology,
                             NodeId self) {
     if (!expects_own_share(client, live) || client.user == kPeerUser) return false;
-    return !topology.ring->decides_as_one() || mapped_primary(topology, self, 0) != self;
+    return !topology.ring->traits().has_one_coordinator || mapped_primary(topology, self, 0) != self;
 }
 
 }  // namespace torc

@@ -73,7 +73,7 @@ void adopt_ring(WorkerCore& worker, const RingTable& before, const RingTable& af
     if (const auto& swap = after.state().next_swap) prepare_watches_for_swap(worker, *swap);
     const NodeId self = worker.node.cluster->self;
     // A command that waits for several keys may have to become a transaction.
-    const bool is_being_sharded = after.has_transactions() && !before.has_transactions();
+    const bool is_being_sharded = after.traits().has_transactions && !before.traits().has_transactions;
     reroute_waits_in(worker, is_being_sharded ? ShardSet().set() : before.owned(self) & ~after.owned(self));
 }
 

@@ -30,7 +30,7 @@ void SubscriberSync::follow_topology() {
     topology_version_ = topology.version;
     ChannelTable::Cluster seen;
     seen.version = topology.version;
-    seen.has_one_coordinator = plans_.ring().acts_as_one_server();
+    seen.has_one_coordinator = plans_.ring().traits().acts_as_one_server;
     seen.has_cluster_port = usual_port_view(worker_.live) == PortView::standalone;
     seen.is_replica = seen.has_one_coordinator && shown_owner(topology, cluster, 0) != cluster.self;
     for (const Peer& peer : topology.peers)

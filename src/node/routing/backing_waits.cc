@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/cluster_errors.h"
 #include "cluster/ring/cell_levels.h"
 #include "node/leaderless/repair/catch_up.h"
 
@@ -23,8 +24,7 @@ bool BackingWaits::is_overdue(const ClientCore& client, int64_t deadline_ms) con
 
 Routed BackingWaits::refuse_for_lack_of_majority(const RouteInput& in) const {
     ClusterCounters::add(peers_.cluster.counters.no_replicas);
-    return in.refuse(
-        "NOREPLICAS this node can't reach a majority of the replicas; the command was not applied");
+    return in.refuse(not_applied_error(kNoReplicas, "this node can't reach a majority of the replicas"));
 }
 
 Routed BackingWaits::hold(const RouteInput& in, std::function<bool()> can_go_on) {

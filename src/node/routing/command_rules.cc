@@ -56,8 +56,37 @@ bool CommandRules::sorts_across_slots(const RouteInput& in) {
     });
 }
 
-bool CommandRules::must_switch_first(const RouteInput& in) {
-    return sorts_across_slots(in) || (runs_queue(in.spec()) && has_irreversible_script(*in.client.state));
+void CommandRules::add_facts(const RouteInput& in, const RingTable& ring, CommandFacts& command) const {
+    const CommandSpec& spec = in.spec();
+    ClusterClient& state = in.client.cluster;
+    CommandKeys& keys = command.keys;
+    if (in.command.one_key) {
+        keys.add_named(ring, in.command.key.bytes, {in.command.key.slot, may_change_data(spec)});
+    } else if (runs_queue(spec)) {
+        for_each_key(in, [&](std::string_view key) { keys.add_named(ring, key, {slot_of(in, key)}); });
+    } else {
+        for (const KeyPosition& position : key_positions(spec, in.args)) {
+            const std::string_view key = in.args[static_cast<size_t>(position.index)];
+            keys.add_named(ring, key,
+                           {slot_of(in, key), may_change_data(spec) && (position.flags & kKeyRO) == 0});
+        }
+    }
+    command.is_from_client = in.is_from_client();
+    command.is_from_primary = in.client.state->source_epoch != 0;
+    command.is_flush_part = flushes_keys(spec) && state.request.walked_shards != nullptr;
+    command.watches_on_coordinator = state.watch.slot >= 0;
+    if (spec.spread == Spread::watch && command.watches_on_coordinator && !keys.has_linearizable)
+        keys.add_slot(static_cast<SlotId>(state.watch.slot));
+
+    command.may_touch_any_key = may_touch_any_key(in);
+    if (!command.may_touch_any_key) return;
+    state.command.needs_all_slots |= state.request.scripts_cross_slots && has_scripts(in);
+    command.needs_all_slots = state.command.needs_all_slots;
+    command.queues_walk = queues_walk(in);
+    command.queues_flush = command.queues_walk && holds_for_any(in.client, spec, flushes_keys);
+    command.sorts_across_slots = sorts_across_slots(in);
+    command.must_switch_first =
+        command.sorts_across_slots || (runs_queue(spec) && has_irreversible_script(*in.client.state));
 }
 
 bool CommandRules::may_debug(const ClientState& client) const {

@@ -13,6 +13,7 @@
 #include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/gates.h"
 #include "node/routing/retry_order.h"
+#include "node/routing/route_choice.h"
 #include "node/routing/route_input.h"
 
 namespace torc {
@@ -38,8 +39,6 @@ class CommandRules {
     bool may_touch_any_key(const RouteInput& in) const { return has_scripts(in) || queues_walk(in); }
     /// True if a pattern of SORT may name keys of other slots.
     static bool sorts_across_slots(const RouteInput& in);
-    /// True if the command may turn out to need other slots when it can no longer be taken back.
-    static bool must_switch_first(const RouteInput& in);
     /// True if this node's `enable-debug-command` admits the client.
     bool may_debug(const ClientState& client) const;
     /// The bytes that the command would add to the log.
@@ -65,6 +64,8 @@ class CommandRules {
     }
 
     TouchedKeys touched_keys(const RouteInput& in) const;
+    /// Adds the command's keys, and the other facts that need neither the peers nor a layer above this one.
+    void add_facts(const RouteInput& in, const RingTable& ring, CommandFacts& command) const;
 
     /// The slot of one of the command's keys. Those of internal commands are cell names.
     SlotId slot_of(const RouteInput& in, std::string_view key) const {
@@ -72,8 +73,6 @@ class CommandRules {
     }
     /// Empty if the command has no keys or is malformed. The result is valid until the next call.
     std::span<const KeyPosition> key_positions(const CommandSpec& spec, Args args) const;
-    /// The keys of the queued commands, and the keys that are watched on this node.
-    std::vector<std::string> transaction_keys(const ClientState& client) const;
 
     /// True if the command may only run on another node, because this one is above `maxmemory`.
     bool is_out_of_memory() const { return worker_.out_of_memory; }
@@ -90,6 +89,8 @@ class CommandRules {
 
   private:
     static Blindness blindness_of_queue(const ClientState& client);
+    /// The keys of the queued commands, and the keys that are watched on this node.
+    std::vector<std::string> transaction_keys(const ClientState& client) const;
 
     WorkerCore& worker_;
 };

@@ -14,9 +14,17 @@ constexpr int64_t kSwitchTimeouts = 5;
 
 }  // namespace
 
-bool CoordinatorSwitch::may_switch() const {
-    return peers_.plans.ring().may_switch() && peers_.cluster.switch_request.is_allowed() &&
-           peers_.links.peer_older_than(bus_since::kSpares) == nullptr;
+ModeTraits usable_mode(const PeerLayer& peers) {
+    const auto allows = [&peers](uint16_t bus_version) {
+        return peers.cluster.switch_request.is_allowed() &&
+               peers.links.peer_older_than(bus_version) == nullptr;
+    };
+    const RingTable& ring = peers.plans.ring();
+    ModeTraits mode = ring.traits();
+    mode.may_switch = mode.may_switch && allows(bus_since::kSpares);
+    mode.has_transactions =
+        mode.has_transactions && (ring.state().colocation.is_changing() || allows(bus_since::kTransactions));
+    return mode;
 }
 
 std::string_view CoordinatorSwitch::remedy() const {
@@ -33,12 +41,13 @@ std::string_view CoordinatorSwitch::remedy() const {
 
 /// True if waiting may help. A peer that knows a newer ring may have forwarded the command by it.
 bool CoordinatorSwitch::is_coming() const {
-    return peers_.plans.ring().decides_as_one() || may_switch() || peers_.plans.awaits_newer_ring();
+    return peers_.plans.ring().traits().has_one_coordinator || may_switch() ||
+           peers_.plans.awaits_newer_ring();
 }
 
 bool CoordinatorSwitch::has_one_coordinator() {
     ShardPlans& plans = peers_.plans;
-    if (!plans.ring().decides_as_one()) return false;
+    if (!plans.ring().traits().has_one_coordinator) return false;
     const View view{plans.topology().version, peers_.cluster.unsettle_count()};
     if (view == united_in_) return true;
     const NodeId coordinator = coordinator_of(plans.plan(0));
@@ -54,7 +63,7 @@ Routed CoordinatorSwitch::wait_for_one_coordinator(const RouteInput& in) {
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
     if (!is_coming()) return in.refuse(fmt::format("{}. {}", errors::kCrossSlot, remedy()));
     if (!pause(in.client)) {
-        return in.refuse(peers_.plans.ring().decides_as_one()
+        return in.refuse(peers_.plans.ring().traits().has_one_coordinator
                              ? "TRYAGAIN the keys of this request are on their way to another coordinator"
                              : "TRYAGAIN this request needs one coordinator for all keys, and too few nodes "
                                "have agreed to that yet");

@@ -16,11 +16,15 @@
 
 namespace torc {
 
+/// The traits of the ring's mode. A node that is configured with `cluster-coordinators all`, or has a peer of
+/// an older release, starts neither a switch nor a transaction.
+ModeTraits usable_mode(const PeerLayer& peers);
+
 class CoordinatorSwitch {
   public:
     explicit CoordinatorSwitch(PeerLayer& peers) : peers_(peers) {}
 
-    bool may_switch() const;
+    bool may_switch() const { return usable_mode(peers_).may_switch; }
     /// A sentence that tells a client how its command can get several slots.
     std::string_view remedy() const;
 

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/cluster_errors.h"
 #include "base/mutant.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/key_waits.h"
@@ -90,7 +91,7 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
         case BusStatus::concurrent:
             break;
     }
-    fail("NOREPLICAS the node that coordinates this key refused; the command was not applied");
+    fail(not_applied_error(kNoReplicas, "the node that coordinates this key refused"));
     return true;
 }
 
@@ -307,7 +308,7 @@ bool ForwardOp::leave_target(int64_t now_ms) {
 bool ForwardOp::on_deadline() {
     if (request_.write && retry_at_ms_ == 0 && !mutant("doubt-forgotten")) {
         ClusterCounters::add(peers_.cluster.counters.in_doubt);
-        fail("INDOUBT write may have been applied (no answer from the node that coordinates its key)");
+        fail(in_doubt_error("no answer from the node that coordinates its key"));
     } else {
         ClusterCounters::add(peers_.cluster.counters.no_replicas);
         fail("NOREPLICAS no answer in time from the node that coordinates this key");

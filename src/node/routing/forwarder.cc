@@ -170,7 +170,7 @@ void Forwarder::send(ForwardedRequest&& request) {
 /// now, it goes on as a transaction of its client's node.
 void Forwarder::aim_blocked_command(ForwardedRequest& request) const {
     const RingTable& ring = peers_.plans.ring();
-    if (!ring.has_transactions()) return;
+    if (!ring.traits().has_transactions) return;
     const std::vector<std::string_view> words = request.commands.views().front();
     std::optional<SlotId> first;
     for (const KeyPosition& position :

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <unordered_set>
 
+#include "base/cluster_errors.h"
 #include "commands/errors.h"
 #include "node/routing/walk_replies.h"
 #include "resp/number.h"
@@ -57,9 +58,9 @@ std::vector<std::string_view> Gather::replies() const {
 }
 
 std::string Gather::combine() const {
-    const auto lacks_replicas = [](const Part& part) { return part.reply.starts_with("-NOREPLICAS"); };
+    const auto lacks_replicas = [](const Part& part) { return has_error_code(part.reply, kNoReplicas); };
     const auto may_be_applied = [](const Part& part) {
-        return !part.reply.starts_with('-') || part.reply.starts_with("-INDOUBT");
+        return !part.reply.starts_with('-') || has_error_code(part.reply, kInDoubt);
     };
     if (writes_ && std::ranges::any_of(parts_, lacks_replicas) && std::ranges::any_of(parts_, may_be_applied))
         return "-INDOUBT write may have been applied to some of its keys (others lack replicas)\r\n";

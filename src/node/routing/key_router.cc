@@ -388,7 +388,8 @@ Routed KeyRouter::route_unnamed_keys(const RouteInput& in) {
         in.client.cluster.attempt.is_blind =
             is_any_write_blind(peers_, in, plan, peers_.levels.level(in.client, true));
         // A comparison would let a write run that no replica acknowledges.
-        if (needs_backing(in.client, true) && peers_.plans.ring().decides_as_one() && plan.best != plan.self)
+        if (needs_backing(in.client, true) && peers_.plans.ring().traits().has_one_coordinator &&
+            plan.best != plan.self)
             return hold_write(in, 0, Use::write, kAllOwners);
     }
     return wait_for_catch_up(in, 0);
@@ -416,7 +417,8 @@ Routed KeyRouter::wait_for_catch_up(const RouteInput& in, ShardId shard) {
 /// Most scripts use only their declared keys. So a script waits only after it was taken back for another key.
 Routed KeyRouter::wait_until_current(const RouteInput& in, ShardId shard, bool write) {
     ClusterClient& state = in.client.cluster;
-    const ShardSet shards = peers_.plans.ring().decides_as_one() ? ~ShardSet() : ShardSet().set(shard);
+    const ShardSet shards =
+        peers_.plans.ring().traits().has_one_coordinator ? ~ShardSet() : ShardSet().set(shard);
     // A write on another node than the coordinator waits anyway, and is then passed on.
     if (!state.command.needs_catch_up || (write && remote_coordinator_of(peers_.plans.plan(shard)) != 0)) {
         state.attempt.is_behind = !state.attempt.caught_up && waits_.not_current(shards).any();
@@ -480,7 +482,7 @@ Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms t
         command.pins = std::make_unique<CopyPins>(peers_.cluster.pinned_copies);
         rules_.for_each_cell_name(in, [&](std::string_view name) { command.pins->add(name); });
     }
-    const bool all_shards = peers_.plans.ring().decides_as_one();
+    const bool all_shards = peers_.plans.ring().traits().has_one_coordinator;
     std::vector<std::string> keys;
     rules_.for_each_cell_name(in, [&](std::string_view key) {
         if (all_shards || shard_of(key_slot(key)) == shard) keys.emplace_back(key);
@@ -490,7 +492,7 @@ Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms t
         keys.insert(keys.end(), command.damaged_keys->begin(), command.damaged_keys->end());
     }
     // The write must not pass a lock that only other replicas know.
-    if (write && peers_.plans.ring().has_transactions() && is_replica &&
+    if (write && peers_.plans.ring().traits().has_transactions && is_replica &&
         (in.spec().flags & kTransactionStep) == 0)
         keys.push_back(lock_table_name(shard, false, peers_.cluster.datacenter));
     // A write needs the other half of the time for its replication.

@@ -22,6 +22,7 @@ class KeyRouter {
         quorum_read,  // it can't run twice, so the replicas are read before it runs
         write,
     };
+    static Access read_or_write(bool write) { return write ? Access::write : Access::read; }
 
     KeyRouter(PeerLayer& peers, const CommandRules& rules, Forwarder& forwarder, const CommandPacker& packer,
               Reconciler& reconciler, CatchUp& catch_up)

@@ -9,15 +9,13 @@
 
 namespace torc {
 
-std::expected<SlotId, Routed> MultiSlotRouter::leading_slot(const RouteInput& in,
-                                                            std::span<const SlotId> slots) {
-    SlotId leading = slots.front();
-    if (std::ranges::all_of(slots, [&](SlotId slot) { return slot == leading; })) return leading;
+std::expected<SlotId, Routed> MultiSlotRouter::leading_slot(const RouteInput& in, const CommandKeys& keys) {
+    SlotId leading = keys.named.front().slot;
+    if (keys.has_one_slot) return leading;
     ShardPlans& plans = peers_.plans;
-    if (!plans.ring().decides_as_one()) return std::unexpected(switch_.wait_for_one_coordinator(in));
     const NodeId coordinator = coordinator_of(plans.plan(shard_of(leading)));
     Need most_needed = Need::nothing;
-    for (const SlotId slot : slots) {
+    for (const auto& [slot, is_written] : keys.named) {
         // A handover goes shard by shard, and takes a moment.
         if (coordinator_of(plans.plan(shard_of(slot))) != coordinator)
             return std::unexpected(switch_.wait_for_one_coordinator(in));
@@ -28,29 +26,7 @@ std::expected<SlotId, Routed> MultiSlotRouter::leading_slot(const RouteInput& in
     return leading;
 }
 
-Routed MultiSlotRouter::route(const RouteInput& in, std::span<const KeyPosition> keys) {
-    const bool may_write = rules_.is_write(in);
-    std::vector<SlotUse> uses;
-    uses.reserve(keys.size());
-    for (const KeyPosition& key : keys)
-        uses.push_back({rules_.slot_of(in, in.args[static_cast<size_t>(key.index)]),
-                        may_write && (key.flags & kKeyRO) == 0});
-    const bool write = std::ranges::any_of(uses, &SlotUse::is_written);
-    if (write && !in.client.cluster.reads.empty()) return in.wait_for_replies();
-    if (!peers_.plans.ring().decides_as_one()) {
-        if ((in.spec().flags & kReadonly) != 0 && peers_.cluster.placement.is_plain())
-            return route_read(in, uses);
-        return in.spec().spread == Spread::by_keys ? splitter_.route_by_keys(in)
-                                                   : route_to_written_slot(in, uses);
-    }
-    std::vector<SlotId> slots(uses.size());
-    std::ranges::transform(uses, slots.begin(), &SlotUse::slot);
-    const auto slot = leading_slot(in, slots);
-    if (!slot) return slot.error();
-    return keys_.route(in, *slot, write ? KeyRouter::Access::write : KeyRouter::Access::read);
-}
-
-Routed MultiSlotRouter::route_read(const RouteInput& in, std::span<const SlotUse> uses) {
+Routed MultiSlotRouter::route_read(const RouteInput& in, const CommandFacts& command) {
     using Slots = ClusterClient::Command::Slots;
     ClusterClient& state = in.client.cluster;
     const bool is_split = in.spec().spread == Spread::by_keys;
@@ -58,14 +34,14 @@ Routed MultiSlotRouter::route_read(const RouteInput& in, std::span<const SlotUse
     LocalRead read(peers_, in, !is_split);
     const bool may_read_here = !state.request.must_join && state.command.slots != Slots::damaged_here &&
                                !state.attempt.joined && !runs_script(in.spec()) &&
-                               !may_wait_for_elements(in.spec()) && !CommandRules::sorts_across_slots(in);
+                               !may_wait_for_elements(in.spec()) && !command.sorts_across_slots;
     const auto is_served = [&](SlotId slot) { return may_read_here && read.serves(slot); };
-    if (std::ranges::all_of(uses, is_served, &SlotUse::slot)) {
+    if (std::ranges::all_of(command.keys.named, is_served, &CommandKeys::Use::slot)) {
         state.command.slots = Slots::read_here;
         return Routed::here;
     }
     if (state.command.slots == Slots::read_here) state.command.slots = Slots::undecided;
-    if (!is_split) return route_to_written_slot(in, uses);
+    if (!is_split) return route_to_written_slot(in, command.keys);
     return splitter_.route_by_nodes(in, [&](SlotId slot) {
         return is_served(slot) ? peers_.cluster.self : node_for_many_slots(in, shard_of(slot));
     });
@@ -79,13 +55,10 @@ NodeId MultiSlotRouter::node_for_many_slots(const RouteInput& in, ShardId shard)
     return can_split ? coordinator : 0;
 }
 
-Routed MultiSlotRouter::route_to_written_slot(const RouteInput& in, std::span<const SlotUse> uses) {
+Routed MultiSlotRouter::route_to_written_slot(const RouteInput& in, const CommandKeys& keys) {
     ClusterClient& state = in.client.cluster;
-    const auto written = std::ranges::find_if(uses, &SlotUse::is_written);
-    const bool write = written != uses.end();
-    const SlotId leading = write ? written->slot : uses.front().slot;
-    if (std::ranges::any_of(uses, [&](const SlotUse& use) { return use.is_written && use.slot != leading; }))
-        return switch_.wait_for_one_coordinator(in);
+    const bool write = keys.written_slot.has_value();
+    const SlotId leading = keys.written_slot.value_or(keys.named.front().slot);
     if (!state.attempt.joined) {
         // Commands on its other slots take other ways, so it waits for earlier ones, and later ones for it.
         if (in.is_from_client() && !in.client.replies->empty()) return in.wait_for_replies();
@@ -94,17 +67,16 @@ Routed MultiSlotRouter::route_to_written_slot(const RouteInput& in, std::span<co
     const Routed routed =
         keys_.route(in, leading, write ? KeyRouter::Access::write : KeyRouter::Access::quorum_read);
     state.forwards_astray |= state.forwards != 0;
-    return routed == Routed::here ? read_other_shards(in, uses, shard_of(leading)) : routed;
+    return routed == Routed::here ? read_other_shards(in, keys, shard_of(leading)) : routed;
 }
 
 /// Reads one shard at a time: the command is routed again when a quorum has answered.
-Routed MultiSlotRouter::read_other_shards(const RouteInput& in, std::span<const SlotUse> uses,
-                                          ShardId leading) {
+Routed MultiSlotRouter::read_other_shards(const RouteInput& in, const CommandKeys& keys, ShardId leading) {
     ClusterClient& state = in.client.cluster;
     std::unique_ptr<std::vector<ShardId>>& others = state.command.other_shards;
     JoinTerms terms;
     terms.level = peers_.levels.level(in.client, false);
-    for (const SlotUse& use : uses) {
+    for (const CommandKeys::Use& use : keys.named) {
         const ShardId shard = shard_of(use.slot);
         const bool is_read = others != nullptr && std::ranges::count(*others, shard) != 0;
         if (shard == leading || is_read) continue;

@@ -12,8 +12,11 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <functional>
+
 #include "node/local/clients/pipeline_order.h"
-#include "node/routing/router.h"
+#include "node/peers/shard_plans.h"
+#include "node/routing/command_rules.h"
 
 namespace torc {
 
@@ -23,7 +26,10 @@ inline bool concerns_connection_only(const CommandSpec& spec) {
            (spec.categories & (kCatConnection | kCatTransaction)) != 0;
 }
 
+/// Gives the path of a command on linearizable keys of a shard.
+using PathToLeader = std::function<CommandPath(ShardId)>;
+
 PipelineStep pipeline_step_of(const RouteInput& in, const CommandRules& rules, ShardPlans& plans,
-                              LevelRouting& levels);
+                              const PathToLeader& to_leader);
 
 }  // namespace torc

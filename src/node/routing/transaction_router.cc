@@ -14,14 +14,11 @@
 
 namespace torc {
 
-Routed TransactionRouter::route_watch(const RouteInput& in, SlotId slot, bool one_slot) {
+Routed TransactionRouter::route_watch(const RouteInput& in, const CommandKeys& keys) {
     ClusterClient& state = in.client.cluster;
-    if (in.client.state->in_multi) return Routed::here;  // the command reports the error
+    const SlotId slot = keys.named.front().slot;
     if (!in.is_from_client()) return keys_.route(in, slot, KeyRouter::Access::read);
-    if (!one_slot || (state.watch.slot >= 0 && state.watch.slot != slot)) {
-        if (!peers_.plans.ring().decides_as_one()) return switch_.wait_for_one_coordinator(in);
-        if (switch_.wait_for_handover(in) == Routed::wait) return Routed::wait;
-    }
+    if (!keys.has_one_slot && switch_.wait_for_handover(in) == Routed::wait) return Routed::wait;
     const NodeId target = remote_coordinator_of(peers_.plans.plan(shard_of(slot)));
     const bool watches_already = state.watch.node != 0 || in.client.state->watch != nullptr;
     if (target == 0) {
@@ -95,28 +92,15 @@ Routed TransactionRouter::abort(const RouteInput& in) {
     return Routed::answered;
 }
 
-Routed TransactionRouter::route_exec(const RouteInput& in) {
-    const ClientState& client = *in.client.state;
-    if (!client.in_multi || client.multi_failed) return Routed::here;
-    if (refuses_queue(in)) return Routed::refused;
-    std::vector<SlotId> slots;
-    for (const std::string& key : rules_.transaction_keys(client))
-        slots.push_back(peers_.plans.ring().slot_of(key));
-    const bool has_keys = !slots.empty();
-    if (!has_keys) {
-        const int watched = in.client.cluster.watch.slot;
-        // Keys that it doesn't name are on the node that coordinates all shards, if there is one.
-        if (watched < 0 && !(rules_.may_touch_any_key(in) && peers_.plans.ring().decides_as_one()))
-            return Routed::here;
-        slots.push_back(static_cast<SlotId>(std::max(watched, 0)));
-    }
-    if (refuses_size(in)) return Routed::refused;
+Routed TransactionRouter::route_exec(const RouteInput& in, const CommandKeys& keys) {
     // A watch may have come here before this node's handover has ended. EXEC would fail until then.
-    if (client.watch != nullptr && peers_.plans.ring().decides_as_one() &&
+    if (in.client.state->watch != nullptr && peers_.plans.ring().traits().has_one_coordinator &&
         switch_.wait_for_handover(in) == Routed::wait)
         return Routed::wait;
-    const auto slot = slots_.leading_slot(in, slots);
-    return slot ? route_exec_by_slot(in, *slot, has_keys) : slot.error();
+    if (keys.named.empty())
+        return route_exec_by_slot(in, static_cast<SlotId>(std::max(in.client.cluster.watch.slot, 0)), false);
+    const auto slot = slots_.leading_slot(in, keys);
+    return slot ? route_exec_by_slot(in, *slot, true) : slot.error();
 }
 
 Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, bool has_keys) {

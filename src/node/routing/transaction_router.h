@@ -24,14 +24,14 @@ class TransactionRouter {
           switch_(coordinator_switch),
           transactions_(transactions) {}
 
-    /// `slot` is that of the first key, and `one_slot` says that it is that of all.
-    Routed route_watch(const RouteInput& in, SlotId slot, bool one_slot);
-    Routed route_exec(const RouteInput& in);
+    Routed route_watch(const RouteInput& in, const CommandKeys& keys);
+    Routed route_exec(const RouteInput& in, const CommandKeys& keys);
 
-    // ---- steps of an EXEC, which transactions on linearizable keys share
-    /// These two return true, and set the error, if a cluster can't run the transaction.
-    bool refuses_queue(const RouteInput& in) const;
-    bool refuses_size(const RouteInput& in) const;
+    // ---- steps of an EXEC, which all its routes share
+    /// Returns true, and sets the error, if a cluster can't run the transaction by this route.
+    bool refuses(const RouteInput& in, Route route) const {
+        return refuses_queue(in) || (route != Route::here && refuses_size(in));
+    }
     /// Returns true, and sets the error, if the transaction can run only on the node that has its connection.
     static bool refuses_forwarding(const RouteInput& in);
     /// Ends the transaction as if a watched key had changed.
@@ -40,6 +40,8 @@ class TransactionRouter {
     ForwardedRequest pack(const RouteInput& in);
 
   private:
+    bool refuses_queue(const RouteInput& in) const;
+    bool refuses_size(const RouteInput& in) const;
     Routed route_exec_by_slot(const RouteInput& in, SlotId slot, bool has_keys);
     Routed forward_exec(const RouteInput& in, SlotId slot, NodeId node);
     void name_user(const RouteInput& in, ForwardedRequest& request);

@@ -12,6 +12,7 @@
 #include "node/local/core/command_databases.h"
 #include "node/local/dispatch/reserved_keys.h"
 #include "node/local/dispatch/script_retry.h"
+#include "node/routing/coordinator_switch.h"
 #include "node/transactions/rule_proposer.h"
 #include "node/transactions/transaction_reply.h"
 
@@ -117,7 +118,7 @@ void CrossShardTransaction::on_timer() {
 // ---- an attempt
 
 void CrossShardTransaction::start(Args args) {
-    if (!parts_.are_available()) {  // the router decides again
+    if (!usable_mode(parts_.peers).has_transactions) {  // the router decides again
         if (const Unblock how = client_.state->block_status.end(); how != Unblock::none)
             return finish_with(client_.unblocked_reply(how));
         if (blocked_) client_.waits_until = blocked_->deadline_ms();

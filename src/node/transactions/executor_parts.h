@@ -3,7 +3,6 @@
 // Thread rule: the worker's thread.
 #pragma once
 
-#include "cluster/wire/bus_hello.h"
 #include "keyspace/cluster_state/transaction_state.h"
 #include "node/routing/command_rules.h"
 #include "node/transactions/step_sender.h"
@@ -49,13 +48,6 @@ struct ExecutorParts {
     int64_t patience_ms(bool is_linearizable) const {
         constexpr int64_t kElectionsMs = 10'000;
         return is_linearizable ? kElectionsMs : 2 * peers.clock.request_timeout_ms();
-    }
-
-    /// True if a command on several slots runs as a transaction.
-    bool are_available() const {
-        if (peers.plans.ring().state().colocation.is_changing()) return true;
-        return peers.plans.ring().has_transactions() && peers.cluster.switch_request.is_allowed() &&
-               peers.links.peer_older_than(bus_since::kTransactions) == nullptr;
     }
 
     /// False if so many replicas of the shard are known to be down that no step can succeed.

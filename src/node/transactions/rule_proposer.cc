@@ -53,7 +53,7 @@ void RuleProposer::end_window() {
     TransactionSampler& sampler = parts_.peers.cluster.transactions->sampler;
     const SampleWindow window = sampler.end_window();
     const RingTable& ring = parts_.peers.plans.ring();
-    if (!ring.has_transactions() || ring.state().has_several_datacenters()) {
+    if (!ring.traits().has_transactions || ring.state().has_several_datacenters()) {
         learner_ = {};
     } else if (!std::exchange(is_window_spoiled_, false)) {
         std::map<std::string, uint64_t> bytes;

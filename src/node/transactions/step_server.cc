@@ -85,7 +85,8 @@ StepReply StepServer::run(Call& call, const ShardStep& step) {
 /// A level switch waits until no locks are left, so none may be added meanwhile.
 bool StepServer::fits_ring(const ShardStep& step) const {
     const RingTable& ring = peers_.plans.ring();
-    if (step.kind == StepKind::lock && (ring.state().level_switch || !ring.has_transactions())) return false;
+    if (step.kind == StepKind::lock && (ring.state().level_switch || !ring.traits().has_transactions))
+        return false;
     // A change of the co-location rules doesn't wait for a drained node, which may thus use outdated names.
     if (step.kind <= StepKind::lock && step.ring_epoch < ring.epoch() && step.attempt.node != 0 &&
         !ring.is_member(step.attempt.node))

@@ -6,7 +6,7 @@
 namespace torc {
 
 TransactionLayer::TransactionLayer(WorkerCore& worker, PeerLayer& peers, const CommandRules& rules,
-                                   Forwarder& forwarder, Router& router)
+                                   Forwarder& forwarder, LeaderlessRouters& leaderless)
     : sender_(peers, forwarder),
       waits_(worker, peers.clock, sender_),
       server_(worker, peers, waits_),
@@ -14,8 +14,7 @@ TransactionLayer::TransactionLayer(WorkerCore& worker, PeerLayer& peers, const C
       executor_{worker, peers, rules, sender_},
       mover_(executor_),
       proposer_(executor_),
-      router_(executor_, router, proposer_) {
-    router.set_cross_shard(router_);
+      router_(executor_, leaderless, proposer_) {
     peers.handover.delay_while([this] { return delays_handover(); });
 }
 
@@ -33,7 +32,6 @@ void TransactionLayer::on_timer() {
     sweeper_.on_timer();
     mover_.on_timer();
     proposer_.on_timer();
-    router_.wants_single_keys = proposer_.counts_commands();
     for (const auto& [client, transaction] : executor_.transactions) transaction->on_timer();
     // Forwarded commands must wait for a lock, and not time out. Steps give up in time by themselves.
     constexpr int64_t kLongWaitMs = 500;

@@ -13,10 +13,10 @@ namespace torc {
 class TransactionLayer {
   public:
     TransactionLayer(WorkerCore& worker, PeerLayer& peers, const CommandRules& rules, Forwarder& forwarder,
-                     Router& router);
+                     LeaderlessRouters& leaderless);
 
     StepHost& step_host() { return server_; }
-    bool is_available() const { return executor_.are_available(); }
+    CrossShardRouter& router() { return router_; }
     void on_timer();
     /// Must come before the operations and executors end.
     void stop();

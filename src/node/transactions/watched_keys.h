@@ -12,7 +12,7 @@ namespace torc {
 struct WatchedKeys {
     /// By the client's database and key, and then by slot. A moving key has two.
     std::map<std::pair<DbId, std::string>, std::map<SlotId, KeyVersion>> versions;
-    std::optional<SlotId> slot;  // of one of the keys
+    SlotId slot = 0;             // of the first key
     bool has_one_slot = true;    // so the keys are also watched in a session, for an EXEC within that slot
     bool is_lost = false;        // some key has no version
 

@@ -82,7 +82,7 @@ Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scra
     const bool has_groups = keys.ring_ && has_linearizable_cells(*keys.ring_);
     const auto opened = has_groups ? keys.choose_replicas_for_groups(plan) : keys.open_part(0);
     if (!opened) return fail(opened.error());
-    if (keys.ring_ && keys.ring_->has_transactions())
+    if (keys.ring_ && keys.ring_->traits().has_transactions)
         if (const auto read = keys.read_lock_tables(); !read) return fail(read.error());
     return keys;
 }

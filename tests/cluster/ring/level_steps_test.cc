@@ -24,7 +24,7 @@ RingState after(const RingState& ring, RingStep step) {
     const StepVerdict verdict = judge_step(ring, step, {});
     EXPECT_EQ(verdict.kind, StepVerdict::Kind::possible) << verdict.text;
     EXPECT_EQ(decode_ring(encode_ring(verdict.next)).value_or(RingState{}), verdict.next);
-    EXPECT_TRUE(!verdict.next.has_one_group || RingTable(verdict.next).decides_as_one());
+    EXPECT_TRUE(!verdict.next.has_one_group || RingTable(verdict.next).traits().has_one_coordinator);
     return verdict.next;
 }
 
@@ -162,7 +162,7 @@ TEST(OneCoordinator, IsTheFounderOrTheNodeThatAsksForTheSwitch) {
     for (const NodeId members : {2, 3}) EXPECT_EQ(RingTable(linearizable(members)).owners(0).front(), 1U);
     for (const NodeId id : {1, 2, 3}) {
         const RingTable table(after(leaderless(3), {Kind::switch_to_one, {}, id}));
-        EXPECT_TRUE(table.decides_as_one());
+        EXPECT_TRUE(table.traits().has_one_coordinator);
         EXPECT_EQ(table.owners(0).front(), id);
     }
     EXPECT_EQ(after(leaderless(3), step_of(Kind::switch_to_one)).tokens, leaderless(3).tokens);
@@ -170,7 +170,7 @@ TEST(OneCoordinator, IsTheFounderOrTheNodeThatAsksForTheSwitch) {
 
 TEST(FactorChange, AnAbortOrAForcedRemovalKeepsThePresentFactor) {
     const RingState begun = changing_factor(leaderless(3), 2);
-    EXPECT_FALSE(begun.may_switch());
+    EXPECT_NE(begun.mode(), RingMode::undecided);
     for (const RingStep& step : {step_of(Kind::abort), RingStep{Kind::force_remove, {}, 2}})
         EXPECT_EQ(after(begun, step).next_factor(), 3U);
     for (const uint32_t invalid : {0U, 3U, 8U}) {

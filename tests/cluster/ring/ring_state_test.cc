@@ -28,11 +28,35 @@ RingState ring_of(NodeId members, Coordinators coordinators) {
 
 TEST(RingSwitch, NeedsTheAutomaticSettingAndEveryKeyOnEveryNode) {
     const RingState three = ring_of(3, Coordinators::automatic);
-    EXPECT_TRUE(RingTable(after(three, {RingStep::Kind::switch_to_one, {}})).decides_as_one());
-    EXPECT_TRUE(begin_join(ring_of(2, Coordinators::automatic), node(3))->may_switch());
+    EXPECT_TRUE(RingTable(after(three, {RingStep::Kind::switch_to_one, {}})).traits().has_one_coordinator);
+    EXPECT_EQ(begin_join(ring_of(2, Coordinators::automatic), node(3))->mode(), RingMode::undecided);
     for (const RingState& ring :
          {*begin_join(three, node(4)), ring_of(4, Coordinators::automatic), ring_of(3, Coordinators::all)})
         EXPECT_EQ(judge_step(ring, {RingStep::Kind::switch_to_one, {}}, {}).kind, StepVerdict::Kind::refused);
+}
+
+TEST(RingModes, FollowFromTheSettingAndTheOwners) {
+    using enum RingMode;
+    EXPECT_EQ(RingState().mode(), one) << "a node without a ring is alone";
+    for (const auto& [setting, of_three, of_four] : {std::tuple(Coordinators::automatic, undecided, sharded),
+                                                     {Coordinators::one, one, one},
+                                                     {Coordinators::all, all, all},
+                                                     {Coordinators::grown, undecided, grown}}) {
+        EXPECT_EQ(ring_of(3, setting).mode(), of_three);
+        EXPECT_EQ(ring_of(4, setting).mode(), of_four);
+    }
+    EXPECT_EQ(begin_join(ring_of(3, Coordinators::automatic), node(4))->mode(), sharded);
+    RingState with_spare = ring_of(4, Coordinators::one);
+    with_spare.coordinators = Coordinators::grown;
+    EXPECT_EQ(with_spare.mode(), grown);
+}
+
+TEST(RingModes, ASingleOwnerCoordinatesAllKeysAndAShrunkenRingActsAsOneServer) {
+    const ModeTraits alone = RingTable(ring_of(1, Coordinators::automatic)).traits();
+    EXPECT_TRUE(alone.has_one_coordinator && alone.acts_as_one_server && alone.may_switch);
+    const ModeTraits shrunken = RingTable(ring_of(3, Coordinators::grown)).traits();
+    EXPECT_TRUE(!shrunken.has_one_coordinator && shrunken.acts_as_one_server && shrunken.may_switch);
+    EXPECT_FALSE(RingTable(ring_of(3, Coordinators::automatic)).traits().acts_as_one_server);
 }
 
 TEST(RingSwitch, RingsWithoutSparesKeepTheFormatsOfEarlierReleases) {
@@ -42,7 +66,7 @@ TEST(RingSwitch, RingsWithoutSparesKeepTheFormatsOfEarlierReleases) {
 
 TEST(RingSpares, AFurtherNodeChangesNoOwnerAndIsNoFallback) {
     const RingTable five(ring_of(5, Coordinators::one));
-    EXPECT_TRUE(five.state().is_spare(4) && five.state().is_spare(5) && five.decides_as_one());
+    EXPECT_TRUE(five.state().is_spare(4) && five.state().is_spare(5) && five.traits().has_one_coordinator);
     EXPECT_EQ(five.state().tokens, ring_of(3, Coordinators::one).tokens);
     EXPECT_EQ(five.walk(9).size(), 3U);
 }

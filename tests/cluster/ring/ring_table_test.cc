@@ -30,7 +30,7 @@ std::set<NodeId> first_owners(const RingTable& table) {
 TEST(OneCoordinator, StandsFirstInEveryList) {
     EXPECT_EQ(first_owners(RingTable(ring_of(3, false))).size(), 3U);
     const RingTable table(ring_of(3, true));
-    EXPECT_TRUE(table.decides_as_one());
+    EXPECT_TRUE(table.traits().has_one_coordinator);
     EXPECT_EQ(first_owners(table).size(), 1U);
     for (unsigned shard = 0; shard < kShards; ++shard) {
         EXPECT_THAT(table.owners(static_cast<ShardId>(shard)), ElementsAreArray(table.owners(0)));
@@ -40,23 +40,24 @@ TEST(OneCoordinator, StandsFirstInEveryList) {
 }
 
 TEST(OneCoordinator, IsThereOnlyWhereEverybodyHoldsEverything) {
-    EXPECT_TRUE(RingTable(ring_of(1, false)).decides_as_one()) << "alone there's nobody else";
-    EXPECT_FALSE(RingTable(ring_of(3, false)).decides_as_one());
+    EXPECT_TRUE(RingTable(ring_of(1, false)).traits().has_one_coordinator) << "alone there's nobody else";
+    EXPECT_FALSE(RingTable(ring_of(3, false)).traits().has_one_coordinator);
     const RingState three = ring_of(3, true);
     const RingState joining = *begin_join(three, {8, "even", "r", 16});
     const RingTable meanwhile(joining);
-    EXPECT_FALSE(meanwhile.decides_as_one()) << "once the fourth is there each has its share";
+    EXPECT_FALSE(meanwhile.traits().has_one_coordinator) << "once the fourth is there each has its share";
     EXPECT_EQ(first_owners(meanwhile).size(), 1U);
     EXPECT_EQ(first_owners(RingTable(*finish_move(joining))).size(), 4U);
-    EXPECT_TRUE(RingTable(*abort_move(joining)).decides_as_one());
-    EXPECT_TRUE(RingTable(*begin_leave(three, 4)).decides_as_one()) << "two are left, with everything";
+    EXPECT_TRUE(RingTable(*abort_move(joining)).traits().has_one_coordinator);
+    EXPECT_TRUE(RingTable(*begin_leave(three, 4)).traits().has_one_coordinator)
+        << "two are left, with everything";
 }
 
 TEST(OneCoordinator, IsThereForEachDatacenter) {
     RingState ring = ring_of(2, true);
     ring = *finish_move(*begin_join(ring, {5, "odd", "r", 16}));
     const RingTable table(ring);
-    EXPECT_TRUE(table.decides_as_one());
+    EXPECT_TRUE(table.traits().has_one_coordinator);
     EXPECT_EQ(table.first_owner(0, "odd"), 5U);
     EXPECT_EQ(table.first_owner(700, "odd"), 5U);
     EXPECT_EQ(table.first_owner(700, "even"), table.first_owner(0, "even"));

@@ -90,7 +90,7 @@ TEST(Colocation, ARingKeepsItAndRefusesDamage) {
 TEST(Colocation, MovingKeysKeepTheirTransactionsAndTheirDatacenter) {
     RingState ring = found_ring(1, 3, {1, "dc", "rack", 4});
     ring.colocation = Colocation().edited({{rule_for("q*", 1)}})->advanced();
-    EXPECT_TRUE(ring.has_transactions());
+    EXPECT_EQ(ring.mode(), RingMode::sharded);
     RingStep step;
     const auto is_possible = [&] { return judge_step(ring, step, {}).kind == StepVerdict::Kind::possible; };
     step.member = {2, "dc", "rack", 4};

@@ -40,7 +40,7 @@ TEST_F(TorcRing, RingTellsSharesAndBalance) {
         return fmt::format("%3\r\n$2\r\nid\r\n{}$11\r\nslots-first\r\n:{}\r\n$10\r\nslots-held\r\n:{}\r\n",
                            bulk(node_name(id)), first, held);
     };
-    EXPECT_EQ(run("TORC.RING"), "%13\r\n$10\r\ncluster-id\r\n" + bulk("0000000000000abc") +
+    EXPECT_EQ(run("TORC.RING"), "%14\r\n$10\r\ncluster-id\r\n" + bulk("0000000000000abc") +
                                     "$5\r\nepoch\r\n:7\r\n$18\r\nreplication-factor\r\n:3\r\n"
                                     "$12\r\ncoordinators\r\n$3\r\nall\r\n"
                                     "$7\r\nbalance\r\n$5\r\n1.500\r\n$7\r\nmembers\r\n*3\r\n" +
@@ -48,7 +48,7 @@ TEST_F(TorcRing, RingTellsSharesAndBalance) {
                                     "$4\r\nmove\r\n_\r\n$20\r\ncoordinators-setting\r\n$4\r\nauto\r\n"
                                     "$6\r\nspares\r\n*0\r\n$6\r\nadvice\r\n$0\r\n\r\n"
                                     "$12\r\nlinearizable\r\n*0\r\n$6\r\ngroups\r\n:0\r\n"
-                                    "$12\r\ntransactions\r\n$2\r\nno\r\n");
+                                    "$12\r\ntransactions\r\n$2\r\nno\r\n$4\r\nmode\r\n$3\r\none\r\n");
 }
 
 TEST_F(TorcRing, LinearizablePrefixesAreListed) {
@@ -89,7 +89,7 @@ TEST_F(TorcRing, CoordinatorsAreToldAndChosen) {
     EXPECT_EQ(run("TORC.RING COORDINATORS two"), "-ERR syntax error\r\n");
     cluster.shown.coordinators = Coordinators::one;
     EXPECT_THAT(run("TORC.RING"), HasSubstr("coordinators\r\n$16\r\none, once it can\r\n"));
-    cluster.shown.decides_as_one = true;
+    cluster.shown.has_one_coordinator = true;
     EXPECT_THAT(run("TORC.RING"), HasSubstr("coordinators\r\n$3\r\none\r\n"));
 }
 

@@ -156,7 +156,8 @@ void Replicator::delete_expired_keys() {
 
 bool Replicator::backs_itself(const Prepared& command, ShardId shard) const {
     const NodeId self = peers_.cluster.self;
-    if (command.one_key || !peers_.plans.ring().decides_as_one()) return peers_.fencing.backs(self, shard);
+    if (command.one_key || !peers_.plans.ring().traits().has_one_coordinator)
+        return peers_.fencing.backs(self, shard);
     return peers_.fencing.backs(self, ShardPlans::shards_of(peers_.local.run().changes));
 }
 

@@ -21,7 +21,7 @@ CatchUp::CatchUp(PeerLayer& peers, Compare compare) : peers_(peers), compare_(st
 
 bool CatchUp::holds(ClientCore& client, ShardId shard) {
     if (has_only_linearizable_cells(peers_.plans.ring())) return false;
-    const bool needs_all = peers_.plans.topology().ring->decides_as_one();
+    const bool needs_all = peers_.plans.topology().ring->traits().has_one_coordinator;
     ClusterClient& state = client.cluster;
     if (state.attempt.caught_up) return false;
     state.attempt.is_behind = false;

@@ -437,7 +437,7 @@ ForwardedRequest CommandStream::first_as_request(const CommandBody& body) {
     request.write = body.options.writes;
     request.resendable = !request.write;
     request.node = shared_.peers.cluster.self;
-    request.scripts_cross_slots = shared_.peers.plans.ring().has_transactions();
+    request.scripts_cross_slots = shared_.peers.plans.ring().traits().has_transactions;
     request.session = client_.state->id;
     request.origin = client_.replies;
     request.order = client_.cluster.next_order++;
@@ -468,7 +468,7 @@ ForwardedRequest CommandStream::first_as_request(const CommandBody& body) {
 void CommandStream::reroute_if_settled() {
     const RingState& ring = shared_.peers.plans.ring().state();
     if (ring.level_switch ||
-        (!blocking_ && !ring.has_one_group && !shared_.peers.plans.ring().has_transactions()))
+        (!blocking_ && !ring.has_one_group && !shared_.peers.plans.ring().traits().has_transactions))
         return;
     while (!unanswered_.empty()) {
         const CommandBody body = decoded_body(bodies_.view().substr(0, unanswered_.front().bytes));

@@ -130,7 +130,7 @@ bool LeaderRouter::redirects(const RouteInput& in, SlotId slot, bool writes) {
     if (!in.is_from_client() || in.spec().keys.empty()) return false;
     const std::optional<LeaderPath> path = parts_.leaders.path(group_of(shard_of(slot)));
     return path && path->link != kLoopbackLink &&
-           parts_.router.keys().redirects(in, slot, path->term.node, writes);
+           parts_.leaderless.keys().redirects(in, slot, path->term.node, writes);
 }
 
 Routed LeaderRouter::run_directly(const RouteInput& in, const Way& way) const {
@@ -202,12 +202,12 @@ Routed LeaderRouter::route_exec(const RouteInput& in, SlotId slot) {
     if (!way) return way.error();
     CommandStream& stream = way->stream;
     if (state.watch && state.watch->attempt != stream.attempt())
-        return parts_.router.transactions().abort(in);
+        return parts_.leaderless.transactions().abort(in);
     if (!way->runs_directly && holds_back_node_commands(in.client)) return Routed::wait;
     if (!way->runs_directly && TransactionRouter::refuses_forwarding(in)) return Routed::refused;
     QueuedSelects selects(client);
     if (!way->runs_directly && !selects.empty() && !in.client.replies->empty()) return in.wait_for_replies();
-    const ForwardedRequest request = parts_.router.transactions().pack(in);
+    const ForwardedRequest request = parts_.leaderless.transactions().pack(in);
     CommandOptions options = command_options_of(in.client, writes);
     options.is_transaction = true;
     options.must_watch = state.watch.has_value();

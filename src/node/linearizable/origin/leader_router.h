@@ -8,7 +8,7 @@
 #include <map>
 
 #include "node/linearizable/origin/stream_table.h"
-#include "node/routing/router.h"
+#include "node/routing/leaderless_routers.h"
 
 namespace torc {
 
@@ -21,7 +21,7 @@ class LeaderRouter final : public PartSender {
         PeerLayer& peers;
         const CommandRules& rules;
         const CommandPacker& packer;
-        Router& router;
+        LeaderlessRouters& leaderless;
         LeaderDirectory& leaders;
         StreamTable& streams;
     };

@@ -1,5 +1,5 @@
-// Finds the level of a command from its keys, and passes it to the routers of that level
-// (docs/internals/linearizable.md). A command on keys of both levels is refused, unless it is split anyway.
+// Takes the routes of linearizable keys (node/routing/route_choice.h), and keeps a connection's commands on
+// the two levels in order (docs/internals/linearizable.md).
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -10,37 +10,38 @@
 
 namespace torc {
 
-class LevelRouter final : public LevelRouting {
+class LevelRouter {
   public:
     explicit LevelRouter(const LeaderRouter::Parts& parts) : parts_(parts), to_leader_(parts) {}
 
-    std::optional<Routed> route_unadmitted(const RouteInput& in) override;
-    std::optional<Routed> route(const RouteInput& in) override;
-    CommandPath path_of(ShardId shard) override;
+    // ---- These two return nothing if the Router is to go on with the command.
+    /// For the commands that skip admission: the node's own, and those that a leader runs for an origin.
+    std::optional<Routed> route_unadmitted(const RouteInput& in);
+    /// For a step of a cross-shard transaction.
+    std::optional<Routed> route_step(const RouteInput& in);
+
+    /// Adds what the connection has watched and written. It must come after all other facts, and before a
+    /// route.
+    void add_facts(const RouteInput& in, CommandFacts& command) const;
+
+    Routed route_to_leader(const RouteInput& in, SlotId slot);
+    Routed split(const RouteInput& in);
+    Routed route_wait(const RouteInput& in);
+    Routed route_flush_part(const RouteInput& in);
+    Routed wait_for_one_group(const RouteInput& in);
+    /// Pauses the command until the ring's next step.
+    Routed wait_for_ring(const RouteInput& in);
+    /// Returns Routed::here if a connection that has used linearizable keys may take a leaderless route now.
+    static Routed admit_leaderless(const RouteInput& in, const CommandFacts& command);
+
+    /// The path of a command on linearizable keys of this shard.
+    CommandPath path_of(ShardId shard);
     LeaderRouter& to_leader() { return to_leader_; }
 
   private:
-    /// The keys that a command names.
-    struct Keys {
-        bool has_linearizable = false, has_leaderless = false, has_switching = false;
-        std::optional<SlotId> slot;  // of the first
-        bool has_one_slot = true;
-
-        void add(KeyLevel level, SlotId key_slot);
-    };
-
     const RingTable& ring() const { return parts_.peers.plans.ring(); }
-    bool has_one_group_of_all_keys() const;
-    Keys keys_of(const RouteInput& in) const;
     std::optional<Routed> route_own_command(const RouteInput& in);
-    std::optional<Routed> route_without_keys(const RouteInput& in);
-    std::optional<Routed> route_wait(const RouteInput& in);
-    Routed route_flush_part(const RouteInput& in, const ShardSet& shards);
-    std::optional<Routed> route_exec(const RouteInput& in);
-    std::optional<Routed> route_by_keys(const RouteInput& in, const Keys& keys);
-    std::optional<Routed> leave_to_leaderless(const RouteInput& in);
-    Routed wait_for_one_group(const RouteInput& in);
-    Routed wait_for_ring(const RouteInput& in);
+    bool applies_policies(const RouteInput& in) const;
 
     const LeaderRouter::Parts parts_;
     LeaderRouter to_leader_;

@@ -41,8 +41,7 @@ LinearizableLayer::LinearizableLayer(const Parts& parts)
       leaders_(peers_, groups_.views),
       server_(parts.worker, peers_, leaders_, links_, parts.make_executor),
       streams_({peers_, parts.rules, parts.forwarder, leaders_, links_}),
-      router_({parts.worker, peers_, parts.rules, parts.packer, parts.router, leaders_, streams_}) {
-    parts.router.set_levels(router_);
+      router_({parts.worker, peers_, parts.rules, parts.packer, parts.leaderless, leaders_, streams_}) {
     groups_.writer.set_receipts(
         [this](ClientCore& client, std::string_view reply) { return receipts_of(client, reply); });
 }

@@ -25,12 +25,13 @@ class LinearizableLayer {
         const CommandRules& rules;
         const CommandPacker& packer;
         Forwarder& forwarder;
-        Router& router;
+        LeaderlessRouters& leaderless;
         const MakeExecutor& make_executor;
     };
-    /// Connects itself to the router and the entry writer.
+    /// Connects itself to the entry writer.
     explicit LinearizableLayer(const Parts& parts);
 
+    LevelRouter& router() { return router_; }
     /// Ends all streams, sessions and executors.
     void stop();
 

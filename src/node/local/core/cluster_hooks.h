@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "base/types.h"
+#include "cluster/ring/ring_mode.h"
 #include "commands/args.h"
 
 namespace torc {
@@ -94,11 +95,8 @@ class ClusterHooks {
     virtual void report_changes(std::span<const KeyChange> changes, const CommandSender& sender) = 0;
 
     // ---- keys of several slots (node/routing/coordinator_switch.h)
-    /// True if a command that needs several slots would switch the ring to one coordinator.
-    virtual bool may_switch() const = 0;
-    /// True if it would run as a cross-shard transaction instead.
-    virtual bool has_transactions() const = 0;
-    bool reaches_other_slots() const { return may_switch() || has_transactions(); }
+    /// How this node would run a command that needs several slots.
+    virtual ModeTraits mode() const = 0;
     /// A sentence that tells the client how its command can get several slots.
     virtual std::string_view several_slots_remedy() const = 0;
     /// The error of a script's KEYS or the like, if this node's copy may lack keys; else empty.

@@ -60,8 +60,9 @@ bool has_node_commands(const std::vector<QueuedCommand>& queue) {
 
 bool node_commands_are_late(const ClientCore& client) {
     const ClusterHooks* const cluster = client.worker.coordinator.get();
-    return cluster != nullptr && (client.cluster.command.has_late_commands ||
-                                  (has_irreversible_script(*client.state) && cluster->reaches_other_slots()));
+    return cluster != nullptr &&
+           (client.cluster.command.has_late_commands ||
+            (has_irreversible_script(*client.state) && cluster->mode().reaches_other_slots()));
 }
 
 /// Runs EXEC without the late commands, and keeps its reply from the client. The reply may come later.

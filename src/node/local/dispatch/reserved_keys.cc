@@ -73,7 +73,7 @@ bool pause_for_unnamed_keys(WorkerCore& worker, ClientCore& client, const Comman
     if ((named.empty() && !client.fetch.idle()) || !holds_for_any(client, spec, finds_its_own_keys))
         return false;
     KeyWaits& waits = worker.node.key_waits;
-    const bool stays_in_shard = !named.empty() && !worker.run.topology->ring->decides_as_one();
+    const bool stays_in_shard = !named.empty() && !worker.run.topology->ring->traits().has_one_coordinator;
     if (stays_in_shard && !waits.has_reservations(named.front().shard())) return false;
     return pause_behind(worker, client, waits.any_holder(worker.node.environment.clock.monotonic_ns()),
                         &waits.budget_of_walks(), kMostMs);

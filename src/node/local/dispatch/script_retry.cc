@@ -48,7 +48,7 @@ bool has_irreversible_script(const ClientState& client) {
 
 bool may_lack_keys(const WorkerCore& worker, const ClientCore& client) {
     return worker.coordinator != nullptr &&
-           (client.cluster.attempt.is_behind || worker.coordinator->reaches_other_slots() ||
+           (client.cluster.attempt.is_behind || worker.coordinator->mode().reaches_other_slots() ||
             worker.node.cluster->has_lock_tables());
 }
 
@@ -80,7 +80,7 @@ void note_inner_command(WorkerCore& worker, const ClientCore& client, const Comm
         if (is_transaction_without_script(*client.state)) return worker.savepoint.keep();
         // The savepoint is full, so a later key of another slot would leave the script half done.
         if (!client.cluster.attempt.is_behind) {
-            if (!worker.coordinator->may_switch())
+            if (!worker.coordinator->mode().may_switch)
                 return worker.savepoint.keep();  // nor would it fit into a workspace
             worker.node.cluster->switch_request.make("script");
         }

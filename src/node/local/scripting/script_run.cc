@@ -166,8 +166,8 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     if (spans_keyspace(spec)) {
         if (!walks_keys(spec)) return kWalks;
         if (ring.state().members.empty()) return std::string(kNotInACluster);
-        const bool has_all_keys =
-            client_.worker.run.is_linearizable ? ring.state().has_one_group : ring.decides_as_one();
+        const bool has_all_keys = client_.worker.run.is_linearizable ? ring.state().has_one_group
+                                                                     : ring.traits().has_one_coordinator;
         if (!has_all_keys) return refuse_other_slots(kWalks);
         return std::string(client_.worker.coordinator->refusal_of_walk(client_, spec, words));
     }
@@ -183,18 +183,17 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
             positions, [&](std::string_view key) { return ring.state().colocation.is_moving(key); }, key_at))
         return refuse_other_slots("ERR A key that the script doesn't declare is moving to another slot");
     // A script without keys gets its level when it runs again: as a transaction, or after the switch.
-    const ClusterHooks& cluster = *client_.worker.coordinator;
+    const ModeTraits mode = client_.worker.coordinator->mode();
     const bool gets_level_later =
-        declared.empty() &&
-        (cluster.has_transactions() || (cluster.may_switch() && has_only_linearizable_cells(ring)));
+        declared.empty() && (mode.has_transactions || (mode.may_switch && has_only_linearizable_cells(ring)));
     if (ring.has_levels() && !gets_level_later)
         if (const std::string_view why = refusal_for_level(spec, words); !why.empty())
             return why == kKeyOfOtherGroup ? refuse_other_slots(why) : std::string(why);
     const auto is_with_declared = [&](const KeyPosition& position) {
         return !declared.empty() && ring.slot_of(key_at(position)) == declared.front().slot;
     };
-    if (ring.decides_as_one()) return {};
-    if (patterns_leave_slot(spec, words) && cluster.reaches_other_slots())
+    if (ring.traits().has_one_coordinator) return {};
+    if (patterns_leave_slot(spec, words) && mode.reaches_other_slots())
         return refuse_other_slots("ERR A BY or GET pattern of SORT names keys of other slots");
     if (std::ranges::all_of(positions, is_with_declared)) return {};
     return refuse_other_slots(
@@ -222,8 +221,8 @@ std::string_view ScriptRun::refusal_for_level(const CommandSpec& spec, Args word
 
 std::string ScriptRun::refuse_other_slots(std::string_view why) {
     const ClusterHooks& cluster = *client_.worker.coordinator;
-    if (cluster.reaches_other_slots()) {
-        if (cluster.may_switch()) node_.cluster->switch_request.make("script");
+    if (const ModeTraits mode = cluster.mode(); mode.reaches_other_slots()) {
+        if (mode.may_switch) node_.cluster->switch_request.make("script");
         runs_again_ = client_.worker.savepoint.is_open();
         if (!runs_again_) return fmt::format("{}. The script's earlier writes could not be undone", why);
     }

@@ -109,7 +109,8 @@ void ScriptRunner::flush(Call& call) {
     // One coordinator runs the scripts of all nodes' clients, from its own cache too.
     ClientCore& client = node_.clients.core_of(call.client);
     const ClusterHooks* const cluster = client.worker.coordinator.get();
-    const bool has_one_coordinator = cluster != nullptr && cluster->topology().ring->acts_as_one_server();
+    const bool has_one_coordinator =
+        cluster != nullptr && cluster->topology().ring->traits().acts_as_one_server;
     const bool is_one_server = has_one_coordinator || call.client.port_view == PortView::standalone;
     const std::string_view words[] = {"script", "flush"};
     if (!is_one_server || !pass_to_peers(client, words, "+OK\r\n")) call.reply.ok();

@@ -36,7 +36,7 @@ Result<void> check_keeps_all_keys(const ClusterCore& cluster) {
     const auto topology = cluster.topology();
     const RingTable& ring = *topology->ring;
     if (ring.owners(0).empty()) return fail(ErrorKind::refused, "this node is not in a cluster yet");
-    if (!ring.decides_as_one())
+    if (!ring.traits().has_one_coordinator)
         return fail(
             ErrorKind::refused,
             "a sharded cluster can have no Redis replicas. Switch it to one coordinator with TORC.RING "

@@ -1,0 +1,37 @@
+// Decides where a command runs, before it runs (docs/internals/routing.md). The router admits the command,
+// collects the facts about it, has choose_route() choose, and passes it to the router that takes this route.
+// A command on one leaderless key skips the choice, which would be Route::coordinator.
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include "node/routing/admission.h"
+#include "node/routing/leaderless_routers.h"
+
+namespace torc {
+
+class CrossShardRouter;
+class LevelRouter;
+
+class Router {
+  public:
+    Router(PeerLayer& peers, const CommandRules& rules, LeaderlessRouters& leaderless, LevelRouter& levels,
+           CrossShardRouter& cross_shard);
+
+    Routed route(const RouteInput& in);
+
+  private:
+    Routed route_internal(const RouteInput& in);
+    Routed choose_and_take(const RouteInput& in, bool has_levels);
+    RingFacts ring_facts() const;
+    Routed take(Route route, const RouteInput& in, const CommandFacts& command);
+
+    PeerLayer& peers_;
+    const CommandRules& rules_;
+    LeaderlessRouters& leaderless_;
+    LevelRouter& levels_;
+    CrossShardRouter& cross_shard_;
+    Admission admission_;
+};
+
+}  // namespace torc
