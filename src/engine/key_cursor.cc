@@ -149,6 +149,7 @@ void KeyCursor::note_table(unsigned first, unsigned end) {
 
 void KeyCursor::note_record(LogAddress address) {
     if (!log_) log_.emplace(store_->segments());
+    log_->keep(address);
     in_log_.push_back(address);
 }
 

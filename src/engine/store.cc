@@ -115,7 +115,7 @@ void count_tables(StoreIndex& index, RecoveryReport& report) {
 void count_expiring_by_fields(StoreIndex& index, std::vector<LogAddress> hashes) {
     if (hashes.empty()) return;
     std::ranges::sort(hashes, {}, &LogAddress::units);
-    LogSnapshot(*index.segments).read(hashes, [&](size_t, const RecordHead* head) {
+    LogSnapshot(*index.segments, hashes).read(hashes, [&](size_t, const RecordHead* head) {
         if (head != nullptr && expires_by_fields(head->type, head->value, head->expire_at_ms))
             index.where(head->db, static_cast<SlotId>(head->slot % kSlots)).part.expires_by_fields.add(1);
     });

@@ -45,12 +45,19 @@ ParsedHead parse_head(const File& file, uint64_t offset, std::string_view bytes,
 
 }  // namespace
 
-LogSnapshot::LogSnapshot(SegmentSet& segments)
-    : directory_id_(SegmentSetWriter::of(segments).directory_id()) {
-    const auto& files = SegmentSetWriter::of(segments);
-    for (const SegmentInfo& info : segments.list())
-        if (auto file = files.segment(info.id)) segments_.push_back({LogAddress::of(info.place, 0), *file});
-    std::ranges::sort(segments_, {}, [](const Segment& segment) { return segment.start.units; });
+LogSnapshot::LogSnapshot(SegmentSet& segments, std::span<const LogAddress> addresses)
+    : files_(&SegmentSetWriter::of(segments)) {
+    for (const LogAddress address : addresses) keep(address);
+}
+
+void LogSnapshot::keep(LogAddress address) {
+    const Segment* const before = segment_of(address);
+    if (before != nullptr && before->start.place() == address.place()) return;
+    TableSegment found;
+    if (!files_->find_segment(address, found) || found.file == nullptr) return;
+    if (before != nullptr && before->start.place() == found.ticket.place) return;  // it takes several places
+    segments_.insert(segments_.begin() + (before == nullptr ? 0 : before - segments_.data() + 1),
+                     {LogAddress::of(found.ticket.place, 0), found.file});
 }
 
 const LogSnapshot::Segment* LogSnapshot::segment_of(LogAddress address) const {
@@ -78,7 +85,8 @@ Result<void> LogSnapshot::read(std::span<const LogAddress> addresses, const Visi
                offset_of(past) + kHeadBytes - begin <= kMaxAtOnce && segment_of(addresses[past]) == segment)
             end = offset_of(past++) + kHeadBytes;
         bytes.resize(end - begin);
-        const auto count = segment->file->read_at(begin, bytes);
+        auto count = segment->file->read_at(begin, bytes);
+        if (!count && count.error().kind == ErrorKind::not_found) count = 0;  // another program removed it
         if (!count) {
             status = fail(count.error());
             i = past;
@@ -88,7 +96,7 @@ Result<void> LogSnapshot::read(std::span<const LogAddress> addresses, const Visi
         for (; i < past; ++i) {
             const uint64_t at = std::min<uint64_t>(offset_of(i) - begin, there.size());
             const ParsedHead parsed =
-                parse_head(*segment->file, offset_of(i), there.substr(at), directory_id_, longer);
+                parse_head(*segment->file, offset_of(i), there.substr(at), files_->directory_id(), longer);
             if (!parsed) {
                 status = fail(parsed.error());
                 continue;

@@ -17,6 +17,8 @@
 
 namespace torc {
 
+class SegmentSetWriter;
+
 /// The views are valid during the call that shows them.
 struct RecordHead {
     std::string_view key;
@@ -31,13 +33,15 @@ struct RecordHead {
     bool value_damaged = false;  // false for a string whose value wasn't read
 };
 
-/// A snapshot of the list of segments. Their files stay readable for as long as it lives, whatever
+/// The segments that hold some records. Their files stay readable for as long as it lives, whatever
 /// compaction removes meanwhile. No I/O but in read(); const calls from any thread.
 class LogSnapshot {
   public:
-    explicit LogSnapshot(SegmentSet& segments);
+    explicit LogSnapshot(SegmentSet& segments, std::span<const LogAddress> addresses = {});
+    /// Adds the address's segment. Only addresses that were added can be read.
+    void keep(LogAddress address);
 
-    /// `head` is null when the bytes at the address are no record.
+    /// `head` is null when the bytes at the address are no record, or their file is missing.
     using Visit = std::function<void(size_t index, const RecordHead* head)>;
     /// `addresses` in rising order. Blocks on the disk. Records that the disk fails to read aren't visited;
     /// the others are, and the result is then an error.
@@ -50,7 +54,7 @@ class LogSnapshot {
     };
     const Segment* segment_of(LogAddress address) const;
 
-    uint64_t directory_id_;
+    const SegmentSetWriter* files_;
     std::vector<Segment> segments_;  // by place
 };
 

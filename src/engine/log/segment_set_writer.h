@@ -4,7 +4,8 @@
 // Life of a log segment:         reserve -> adopt (when the file exists) -> seal.
 // Life of a compaction output:   reserve -> create its file, adopt -> write -> finish -> relocate the index
 //                                -> replace(sources, outputs). Or discard.
-// Thread-safe. Only reserve() and segment() may be called under a spin lock; the others do I/O.
+// Thread-safe. Only reserve() and the lookups of a segment may be called under a spin lock; the others do
+// I/O.
 #pragma once
 
 #include <cstdint>
@@ -95,6 +96,9 @@ class SegmentSetWriter final : public SegmentSet {
 
     /// The segment's file, for a SegmentScanner or to read entries one by one.
     Result<std::shared_ptr<File>> segment(uint64_t id) const;
+    bool find_segment(LogAddress address, TableSegment& into) const {
+        return table_.find_place(address.place(), into);
+    }
     /// A sealed segment's hints; corrupt or not_found when they can't be used.
     Result<std::shared_ptr<HintFile>> hints(uint64_t id) const;
     LogAddress address_of(uint64_t id, uint64_t offset) const;

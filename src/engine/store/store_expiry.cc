@@ -224,7 +224,7 @@ unsigned StoreExpiry::expire_cold(int64_t now_ms, const OnExpired& on_expired) {
     WriteBatch batch;
     unsigned removed = 0;
     std::vector<bool> was_read(due.size());
-    (void)LogSnapshot(*index_.segments).read(addresses, [&](size_t i, const RecordHead* head) {
+    (void)LogSnapshot(*index_.segments, addresses).read(addresses, [&](size_t i, const RecordHead* head) {
         was_read[i] = true;
         removed += expire_one_cold(batch, now_ms, due[i].ref, due[i].address, head, on_expired) ? 1 : 0;
     });

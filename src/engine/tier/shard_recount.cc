@@ -18,6 +18,8 @@ class ShardRecount {
         : index_(index), tier_(tier), shard_(shard), superseded_(tier.superseded), log_(segments) {
         for (const SpaceId space : index_.spaces())
             if (tier_.shows(space)) censuses_[space] = index_.take_census(shard_, space);
+        for (const auto& [space, census] : censuses_)
+            for (const LogAddress address : census.cold) log_.keep(address);
     }
 
     /// Returns the ranges in which entries are missing.
@@ -66,7 +68,7 @@ class ShardRecount {
     const ShardId shard_;
     std::map<SpaceId, MergedIndex::Census> censuses_;
     const SupersededKeys superseded_;
-    const LogSnapshot log_;
+    LogSnapshot log_;
 };
 
 }  // namespace

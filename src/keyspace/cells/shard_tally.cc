@@ -42,6 +42,14 @@ class SummaryBuilder final : public TableHook::Builder {
     bool is_complete_ = true;
 };
 
+/// A leaf never returns to an earlier value this way. Listings take an unchanged hash for unchanged keys.
+void spoil_leaves(MerkleForest& forest, SlotId slot, uint64_t salt) {
+    const auto leaves = forest.leaves(slot);
+    for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
+        forest.correct(slot, leaf,
+                       entry_hash("spoiled", leaves[leaf] + salt + uint64_t{slot} * kLeavesPerSlot + leaf));
+}
+
 }  // namespace
 
 CellFacts ShardTally::count(SlotId slot, std::string_view name, const CellView& cell, int sign) {
@@ -156,20 +164,16 @@ void clear_tally(ClusterCore& cluster, ShardId shard) {
 }
 
 void spoil_all_leaves(ClusterCore& cluster, ShardId shard) {
-    const auto spoil = [&](MerkleForest& forest, uint64_t salt) {
-        for (unsigned i = 0; i < kLeavesPerShard; ++i)
-            forest.correct(static_cast<SlotId>(shard * kSlotsPerShard + i / kLeavesPerSlot),
-                           i % kLeavesPerSlot,
-                           entry_hash("spoiled", cluster.actor + salt * kLeavesPerShard + i));
-    };
-    spoil(cluster.forest, 0);
-    for (const auto& kind : cluster.placement.kinds()) spoil(kind->forest, kind->copies);
+    for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot) {
+        spoil_slot(cluster, static_cast<SlotId>(slot));
+        for (const auto& kind : cluster.placement.kinds())
+            spoil_leaves(kind->forest, static_cast<SlotId>(slot),
+                         cluster.actor ^ uint64_t{kind->copies} << 32);
+    }
 }
 
 void spoil_slot(ClusterCore& cluster, SlotId slot) {
-    for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
-        cluster.forest.correct(slot, leaf,
-                               entry_hash("lost", cluster.actor + uint64_t{slot} * kLeavesPerSlot + leaf));
+    spoil_leaves(cluster.forest, slot, cluster.actor);
 }
 
 std::unique_ptr<TableHook::Builder> CellTableHook::begin(ShardId /*shard*/) {

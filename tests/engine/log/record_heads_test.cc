@@ -33,7 +33,7 @@ TEST_F(RecordHeads, AreThoseOfTheRecordsNearAndFar) {
     ASSERT_EQ(all.size(), expected.size());
     std::set<std::string> seen;
     size_t next = 0;
-    const auto read = LogSnapshot(store_->segments()).read(all, [&](size_t i, const RecordHead* head) {
+    const auto read = LogSnapshot(store_->segments(), all).read(all, [&](size_t i, const RecordHead* head) {
         EXPECT_EQ(i, next++);
         ASSERT_NE(head, nullptr);
         const auto stored = store_->segments().read(all[i], 0);
@@ -56,7 +56,7 @@ TEST_F(RecordHeads, WhereThereIsNoRecordThereIsNone) {
     const LogAddress there = addresses().at(0);
     const std::vector<LogAddress> asked = {there, {there.units + 1}, {there.units + (1 << 20)}, {1ULL << 42}};
     std::vector<bool> readable;
-    const auto read = LogSnapshot(store_->segments()).read(asked, [&](size_t, const RecordHead* head) {
+    const auto read = LogSnapshot(store_->segments(), asked).read(asked, [&](size_t, const RecordHead* head) {
         readable.push_back(head != nullptr);
     });
     EXPECT_TRUE(read);

@@ -11,7 +11,11 @@ HandoffWalk::HandoffWalk(SlotListings& listings, ShardId shard)
 }
 
 void HandoffWalk::go_on(const std::function<bool(const KeyDigest&)>& visit) {
-    for (; slot_ < end_; ++slot_) {
+    for (; slot_ < end_; ++slot_, next_hash_ = 0, next_key_.clear()) {
+        if (listings_.has_failed(static_cast<SlotId>(slot_))) {
+            has_skipped_ = true;
+            continue;
+        }
         const SlotListing* const listing = listings_.find(static_cast<SlotId>(slot_));
         if (listing == nullptr) break;
         for (const SlotListing::Entry& entry : listing->keys(next_hash_, next_key_))
@@ -19,11 +23,10 @@ void HandoffWalk::go_on(const std::function<bool(const KeyDigest&)>& visit) {
         const SlotListing::Damage& damage = listing->damage();
         damaged_keys_.insert(damaged_keys_.end(), damage.keys.begin(), damage.keys.end());
         has_met_lost_block_ |= damage.has_lost_block;
-        next_hash_ = 0;
-        next_key_.clear();
     }
     // Each read takes a tick, so the disk is asked for the remaining slots at once.
-    for (unsigned slot = slot_ + 1; slot < end_; ++slot) listings_.prepare(static_cast<SlotId>(slot));
+    for (unsigned slot = slot_ + 1; slot < end_; ++slot)
+        listings_.prepare(static_cast<SlotId>(slot), SlotListings::Sizes::small);
 }
 
 void HandoffWalk::resume_at(std::string_view key) {

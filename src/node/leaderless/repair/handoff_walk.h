@@ -1,6 +1,7 @@
 // One pass over a shard's keys, in steps, for a handoff. It keeps only its position, and needs one slot's
-// listing at a time. So a shard may be larger than the listings' bound, and no slot is listed again for each
-// batch. The pass shows every key that was there when it began. A key may have changed since it was listed.
+// listing at a time. So a shard may be larger than the listings' bound, and no slot is read again for each
+// batch. The pass shows every key that was there when it began, except in slots that the disk fails to read.
+// A key may have changed since it was listed.
 //
 // Thread rule: its worker's thread, with no shard lock held.
 #pragma once
@@ -31,6 +32,8 @@ class HandoffWalk {
     /// The damaged keys of the slots that have been passed. It may name a key twice.
     const std::vector<std::string>& damaged_keys() const { return damaged_keys_; }
     bool has_met_lost_block() const { return has_met_lost_block_; }
+    /// True if the pass has left out keys because a read failed.
+    bool has_skipped() const { return has_skipped_; }
 
   private:
     SlotListings& listings_;
@@ -39,7 +42,7 @@ class HandoffWalk {
     uint64_t next_hash_ = 0;  // with `next_key_`, the position in `slot_`
     std::string next_key_;
     std::vector<std::string> damaged_keys_;
-    bool has_met_lost_block_ = false;
+    bool has_met_lost_block_ = false, has_skipped_ = false;
 };
 
 }  // namespace torc

@@ -720,10 +720,11 @@ void ShardSync::hand_off_ended(ShardId shard, bool good) {
 /// Nothing that is readable is left to offer. What can't be read can't be handed off: its owners have the
 /// key, or nobody has it any more.
 void ShardSync::end_empty_pass(ShardId shard, ShardState& state) {
-    const HandoffPass& pass = *state.pass;
+    HandoffPass& pass = *state.pass;
     TORC_CHECK(pass.walk.is_over() && !pass.has_offered);
     size_t forgotten = 0;
     for (const std::string& key : pass.walk.damaged_keys()) forgotten += copy_.forget_damaged(key) ? 1 : 0;
+    pass.awaits_damaged_records = !pass.awaits_damaged_records && forgotten < pass.walk.damaged_keys().size();
     if (forgotten != 0)
         log_warning(
             "Dropping {} damaged records of shard {}: this node no longer owns the shard, all its owners are "
@@ -793,7 +794,8 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
     const std::vector<Copies> kinds = kinds_to_hand_off(shard);
     if (kinds.empty()) return state.pass.reset();
     local_.release_locks();
-    if (state.pass == nullptr || state.pass->walk.is_over() || state.pass->kinds != kinds) {
+    if (state.pass == nullptr || state.pass->kinds != kinds ||
+        (state.pass->walk.is_over() && !state.pass->awaits_damaged_records)) {
         const int64_t bytes = cluster_.cells[shard].bytes.load(std::memory_order_relaxed);
         state.pass = std::make_unique<HandoffPass>(HandoffPass{{copy_.listings(), shard}, kinds, bytes});
     }
@@ -801,7 +803,7 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
     if (keys.empty()) {
         if (!state.pass->walk.is_over() || state.pass->has_offered)
             state.retry_ms = 0;  // with the next tick
-        else if (kinds.front() == kAllOwners)
+        else if (kinds.front() == kAllOwners && !state.pass->walk.has_skipped())
             end_empty_pass(shard, state);
         return;
     }

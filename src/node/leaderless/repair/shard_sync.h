@@ -85,6 +85,7 @@ class ShardSync {
         std::vector<Copies> kinds;  // of the keys that it offers
         int64_t bytes = 0;          // of the shard, when it began
         bool has_offered = false, has_met_linearizable = false;
+        bool awaits_damaged_records = false;  // forget_damaged() has asked the disk for them
     };
     struct ShardState {
         std::map<NodeId, int64_t> compared_ms;  // with whom, since the copy was unsettled or gained

@@ -67,7 +67,8 @@ void CellCopy::age_cold(int64_t now_ms) {
 }
 
 bool CellCopy::correct_leaves(SlotId slot) {
-    const SlotListing* const listing = listings_.find(slot);
+    // A large slot that differs has just been listed. Listing the others would take much memory.
+    const SlotListing* const listing = listings_.find(slot, SlotListings::Sizes::small);
     if (listing == nullptr) return false;
     const std::unique_lock lock(cells_.store().shard_lock(shard_of(slot)), std::try_to_lock);
     if (!lock || !listings_.is_current(slot)) return false;

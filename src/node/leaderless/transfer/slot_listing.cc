@@ -53,7 +53,7 @@ void SlotListing::add(const WalkedKey& key) {
     damage_.has_lost_record |= key.state == WalkedKey::State::lost_record;
     damage_.has_lost_block |= key.state == WalkedKey::State::lost_block;
     if (!key.is_sound()) return;
-    const auto cell = CellView::parse(key.value);
+    const auto cell = key.record != nullptr ? CellView::of_valid(key.value) : CellView::parse(key.value);
     const uint64_t digest = cell ? cell->digest() : 0;
     if (!filter_ || filter_(key.key, digest))
         keys_.push_back({merkle_key_hash(key.key), {std::string(key.key), digest}});

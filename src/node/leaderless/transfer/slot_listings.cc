@@ -31,7 +31,7 @@ SlotListings::~SlotListings() {
     store_.count_bytes(-(small_keys_ + large_keys_) * kBytesPerListedKey);
 }
 
-const SlotListing* SlotListings::find(SlotId slot) {
+const SlotListing* SlotListings::find(SlotId slot, Sizes begins) {
     if (const auto found = kept_.find(slot); found != kept_.end()) {
         Kept& kept = found->second;
         if (kept.taken->is_reading()) return nullptr;
@@ -40,37 +40,44 @@ const SlotListing* SlotListings::find(SlotId slot) {
             return &kept.taken->listing;
         drop(slot);
     }
-    if (is_current(slot)) return &in_memory_->listing;
-    const std::unique_lock lock(store_.shard_lock(shard_of(slot)), std::try_to_lock);
+    if (in_memory_ != nullptr && in_memory_->slot == slot) return &in_memory_->listing;
+    std::unique_lock lock(store_.shard_lock(shard_of(slot)), std::try_to_lock);
     if (!lock) return nullptr;
     if (const size_t keys = SlotListing::count_keys(store_, slot);
         keys >= kLargeSlotKeys || !SlotListing::is_in_memory(store_, slot)) {
-        begin(slot, keys);
+        begin(slot, keys, begins);
         return nullptr;
     }
     in_memory_ = std::make_shared<Taken>(store_, slot, hash_in_all_trees(slot));
+    lock.unlock();
     in_memory_->read();
     return &in_memory_->listing;
 }
 
-void SlotListings::prepare(SlotId slot) {
-    if (kept_.contains(slot) || !has_room(0)) return;
+void SlotListings::prepare(SlotId slot, Sizes begins) {
+    if (kept_.contains(slot) || (begins == Sizes::small && !has_room(0))) return;
     const std::unique_lock lock(store_.shard_lock(shard_of(slot)), std::try_to_lock);
     if (!lock) return;
     const size_t keys = SlotListing::count_keys(store_, slot);
-    if (keys < kLargeSlotKeys && !SlotListing::is_in_memory(store_, slot)) begin(slot, keys);
+    if (keys >= kLargeSlotKeys || !SlotListing::is_in_memory(store_, slot)) begin(slot, keys, begins);
+}
+
+bool SlotListings::has_failed(SlotId slot) const {
+    const auto found = kept_.find(slot);
+    return found != kept_.end() && found->second.taken->state.load() == Taken::State::failed;
 }
 
 void SlotListings::outdate(SlotId slot) {
     // A record may rot, and a table's damage may be forgotten, without a change to the trees.
     constexpr int64_t kMaxReusedMs = 10'000;
+    if (in_memory_ != nullptr && in_memory_->slot == slot) in_memory_ = nullptr;
     const auto found = kept_.find(slot);
     if (found == kept_.end()) return;
     Kept& kept = found->second;
     const bool is_unchanged = is_current(slot) && now_ms_ - kept.taken_ms < kMaxReusedMs;
     if (kept.taken->is_reading())
         kept.is_outdated |= !is_unchanged;
-    else if (!is_unchanged || kept.taken->listing.damage().has_lost_block)
+    else if (!is_unchanged || has_failed(slot) || kept.taken->listing.damage().has_lost_block)
         drop(slot);
 }
 
@@ -98,8 +105,8 @@ bool SlotListings::has_room(size_t keys) const {
     return std::cmp_less_equal(small_keys_ * kBytesPerListedKey, bound_);
 }
 
-void SlotListings::begin(SlotId slot, size_t keys) {
-    if (!has_room(keys)) return;
+void SlotListings::begin(SlotId slot, size_t keys, Sizes sizes) {
+    if (!has_room(keys) || (keys >= kLargeSlotKeys && sizes == Sizes::small)) return;
     in_memory_ = nullptr;
     const auto taken = std::make_shared<Taken>(store_, slot, hash_in_all_trees(slot));
     const bool is_new = kept_.try_emplace(slot, Kept{taken, keys, now_ms_, now_ms_}).second;

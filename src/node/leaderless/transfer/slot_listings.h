@@ -26,6 +26,8 @@ namespace torc {
 class SlotListings {
   public:
     static constexpr size_t kLargeSlotKeys = 4096;
+    /// The slots for which a call may begin a new listing.
+    enum class Sizes : uint8_t { small, all };
 
     SlotListings(WorkerHost& host, Store& store, const ClusterCore& cluster)
         : host_(host), store_(store), cluster_(cluster) {}
@@ -37,10 +39,12 @@ class SlotListings {
     void set_bound(size_t bytes) { bound_ = bytes; }
     /// Returns a complete listing, which is valid until the next call that isn't const. Null means that the
     /// caller must ask again later: the shard is locked, there is no room, or the disk is still to be read.
-    const SlotListing* find(SlotId slot);
-    /// Begins the listing of a small slot that will be needed soon. It keeps no listing from becoming idle,
-    /// so a caller that waits for room doesn't hold any.
-    void prepare(SlotId slot);
+    const SlotListing* find(SlotId slot, Sizes begins = Sizes::all);
+    /// Begins a listing that will be needed soon. It keeps no listing from becoming idle, so a caller that
+    /// waits for room doesn't hold any.
+    void prepare(SlotId slot, Sizes begins = Sizes::all);
+    /// True if the disk failed to read the slot's last listing. find() or outdate() drops that listing.
+    bool has_failed(SlotId slot) const;
     /// From now on, the slot's listings show all writes that were made before this call.
     void outdate(SlotId slot);
     /// True if the slot hasn't changed since the listing that find() has just returned. The shard may be
@@ -65,7 +69,7 @@ class SlotListings {
     uint64_t hash_in_all_trees(SlotId slot) const;
     bool has_room(size_t keys) const;
     /// Begins a listing of that many keys if there is room. The shard is locked.
-    void begin(SlotId slot, size_t keys);
+    void begin(SlotId slot, size_t keys, Sizes sizes);
     void count(size_t keys, int sign);
     void drop(SlotId slot);
 

@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "engine/table/table.h"
+#include "keyspace/cells/shard_tally.h"
 #include "node/leaderless/repair/handoff_walk.h"
 #include "node/linearizable/state_transfer/slot_keys.h"
 #include "tests/keyspace/walks/failed_reads.h"
@@ -209,10 +210,33 @@ TEST_F(Listings, OfSmallSlotsInMemoryNeedNeitherRoomNorTime) {
     written_.clear();
     for (const std::string key : {"{t}1", "{t}2"}) {
         write({key});
+        listings_->outdate(slot_);
         const SlotListing* const listing = listings_->find(slot_);
         ASSERT_NE(listing, nullptr);
         EXPECT_EQ(digests_in(*listing), written_);
     }
+    write({"{t}3"});
+    EXPECT_EQ(listings_->find(slot_)->keys().size(), 2u) << "a write made the slot be listed again";
+}
+
+TEST_F(Listings, AreNotReusedWhenSpoiledLeavesHideAWrite) {
+    write_to_log({"{t}1"});
+    spoil_all_leaves(core(), shard_of(slot_));
+    ASSERT_NE(find_and_read(slot_), nullptr);
+    write({"{t}2"});
+    spoil_all_leaves(core(), shard_of(slot_));
+    listings_->outdate(slot_);
+    const SlotListing* const listing = find_and_read(slot_);
+    ASSERT_NE(listing, nullptr);
+    EXPECT_EQ(digests_in(*listing), written_);
+}
+
+TEST_F(Listings, TakeTheRecordsOfARemovedFileForLost) {
+    write_to_log({"{t}1"});
+    SlotListing listing = note();
+    disk->fail_read_at(disk->read_operations() + 1, ErrorKind::not_found, true);
+    ASSERT_TRUE(listing.read());
+    EXPECT_TRUE(listing.damage().has_lost_record);
 }
 
 TEST_F(Listings, AreCompletedAlthoughKeysKeepLeavingMemory) {
@@ -333,6 +357,19 @@ TEST_F(Listings, AWalkShowsEachKeyOnceOfAShardBeyondTheBound) {
     }
     EXPECT_TRUE(walk.is_over());
     EXPECT_EQ(seen, written_);
+}
+
+TEST_F(Listings, AWalkSkipsASlotThatCannotBeRead) {
+    for (const auto& [slot, tag] : tags_of_shard()) write_to_log({tag});
+    for (uint64_t n = 1; n <= kSlotsPerShard; ++n, tick(5000)) {
+        HandoffWalk walk(*listings_, shard_of(slot_));
+        const FailingRead read(*disk, n);
+        size_t seen = 0;
+        for (int step = 0; step < 2; ++step, read_disk())
+            walk.go_on([&](const KeyDigest&) { return ++seen != 0; });
+        EXPECT_TRUE(walk.is_over() && walk.has_skipped()) << n;
+        EXPECT_EQ(seen, written_.size() - 1) << n;
+    }
 }
 
 TEST_F(Listings, AWalkGoesBackWithoutReadingAgain) {
