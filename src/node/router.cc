@@ -99,7 +99,7 @@ Routed Router::take(Route route, const RouteInput& in, const CommandFacts& comma
         case Route::leader:
             return levels_.route_to_leader(in, command.keys.slot.value_or(0));
         case Route::split_with_leaders:
-            return levels_.split(in);
+            return leaderless_.split(in, &levels_.to_leader());
         case Route::flush_with_leaders:
             return leaderless_.splitter().route_flush(in, &levels_.to_leader());
         case Route::wait_with_leaders:

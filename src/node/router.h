@@ -1,6 +1,7 @@
 // Decides where a command runs, before it runs (docs/internals/routing.md). The router admits the command,
 // collects the facts about it, has choose_route() choose, and passes it to the router that takes this route.
-// A command on one leaderless key skips the choice, which would be Route::coordinator.
+// On a ring without levels or co-location work, a command on one key skips the choice: its route is
+// Route::coordinator.
 //
 // Thread rule: the worker's thread.
 #pragma once

@@ -85,6 +85,15 @@ TEST_F(KeyLevelsRouting, AWatchEndsWhenItsKeyChangesItsLevel) {
     }
 }
 
+TEST_F(KeyLevelsRouting, ALaterWatchDoesNotTurnALostWatchIntoAnError) {
+    const std::vector<Connection> clients = {connect(0), connect(1), connect(2)};
+    for (const Connection& client : clients) ASSERT_EQ(ask(client, {"WATCH lock:{t}a"}), "+OK\r\n");
+    switch_level("ADD lock:");
+    for (const Connection& client : clients)
+        EXPECT_THAT(ask(client, {"WATCH lock:{t}b", "MULTI", "SET lock:{t}a 1", "EXEC"}),
+                    EndsWith("*-1\r\n"));
+}
+
 TEST_F(KeyLevelsRouting, ACommandThatBlockedBeforeASwitchIsServedByAnyLeader) {
     const std::string key = "lock:{" + keys_of({0}, 1).front() + "}";
     const Connection pop = connect(0);

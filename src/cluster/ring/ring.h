@@ -232,7 +232,6 @@ class RingTable {
     /// Who decides for the shard in health, as that datacenter sees it: its own first owner, else the first
     /// of all; 0: nobody.
     NodeId first_owner(ShardId shard, std::string_view datacenter) const;
-    RingMode mode() const { return mode_; }
     /// Those of the mode, with two additions. A ring whose shards all have the same owners in the same order,
     /// as with a single owner, has one coordinator in any mode. And a ring that has grown still acts as one
     /// server after it has shrunk again.
@@ -272,7 +271,6 @@ class RingTable {
     bool have_one_order(const Lists& lists) const;
 
     RingState state_;
-    RingMode mode_;
     ModeTraits traits_;
     bool is_regrouping_ = false;  // by the ring's level switch
     std::vector<NodeId> nodes_;

@@ -20,12 +20,7 @@ size_t holders_of(const std::vector<Token>& tokens) {
 }  // namespace
 
 RingTable::RingTable(RingState state)
-    : state_(std::move(state)),
-      mode_(state_.mode()),
-      traits_(mode_row(mode_).traits),
-      owners_{},
-      next_owners_{},
-      walks_{} {
+    : state_(std::move(state)), traits_(mode_row(state_.mode()).traits), owners_{}, next_owners_{}, walks_{} {
     nodes_.reserve(kShards * (state_.members.size() + (state_.move ? state_.next_factor() : 0)));
     place(state_.tokens, state_.replication_factor, owners_, &walks_);
     next_owners_ = owners_;

@@ -194,7 +194,7 @@ bool KeyRouter::admit(const RouteInput& in, const ShardPlan& plan, bool write) {
                        : "NOREPLICAS too few replicas answered in time";
         return false;
     }
-    return __builtin_expect(peers_.levels.policies() == nullptr, 1) || apply_policies(in, write);
+    return apply_policies(in, write);
 }
 
 /// For a command whose quorum read this node couldn't merge into its copy. If no disk is better, a read goes
@@ -219,7 +219,7 @@ Routed KeyRouter::avoid_disk_fault(const RouteInput& in, ShardId shard, bool wri
     return peers_.local.log_refuses_data() ? in.refuse(rules_.log_error()) : in.refuse(kKeyReadFailed);
 }
 
-bool KeyRouter::apply_policies(const RouteInput& in, bool write) {
+bool KeyRouter::add_policies_of_keys(const RouteInput& in, bool write) {
     ClusterClient& state = in.client.cluster;
     rules_.for_each_key(in, [&](std::string_view key) { peers_.levels.add_key(state, key); });
     if (!write || !state.policy || (in.spec().flags & kTransactionStep) != 0) return true;
@@ -297,7 +297,7 @@ Routed KeyRouter::route_expiry(const RouteInput& in) {
     if (state.attempt.join_failed || state.attempt.join_met_disk_fault || !peers_.own_copy.may_expire(shard))
         return in.refuse("TRYAGAIN other replicas may have renewed the keys");
     if (state.attempt.joined || !peers_.plans.ring().state().has_several_datacenters()) return Routed::here;
-    if (peers_.levels.policies() != nullptr) (void)apply_policies(in, false);
+    (void)apply_policies(in, false);
     const Consistency level = peers_.levels.level(in.client, true);
     if (level == Consistency::one) return Routed::here;
     const Consistency read = level == Consistency::local_quorum ? level : Consistency::quorum;

@@ -55,13 +55,16 @@ class KeyRouter {
     /// paused the client.
     bool holds_during_handover(const RouteInput& in, ShardId shard, bool relays);
     /// Sets the command's policy from those of its keys. Returns false, and sets the error, if an argument is
-    /// larger than that allows. There must be policies.
-    bool apply_policies(const RouteInput& in, bool write);
+    /// larger than that allows.
+    bool apply_policies(const RouteInput& in, bool write) {
+        return __builtin_expect(peers_.levels.policies() == nullptr, 1) || add_policies_of_keys(in, write);
+    }
     /// For `cluster-redirect yes`. Returns true, and sets the MOVED error, if the client is sent to that
     /// node.
     bool redirects(const RouteInput& in, SlotId slot, NodeId target, bool write);
 
   private:
+    bool add_policies_of_keys(const RouteInput& in, bool write);
     /// True if a key of the command may be only on a former replica (Topology::lacking_handoff()).
     bool lacks_handoff(const RouteInput& in);
     bool must_relay_read(const RouteInput& in, const ShardPlan& plan, ShardId shard) const;

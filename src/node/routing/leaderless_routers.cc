@@ -34,7 +34,7 @@ Routed LeaderlessRouters::take(Route route, const RouteInput& in, const CommandF
         case Route::read:
             return slots_.route_read(in, command);
         case Route::split:
-            return splitter_.route_by_keys(in);
+            return split(in);
         case Route::written_slot:
             return slots_.route_to_written_slot(in, command.keys);
         case Route::need_one_coordinator:
@@ -52,6 +52,12 @@ Routed LeaderlessRouters::take(Route route, const RouteInput& in, const CommandF
         default:
             TORC_CHECK(!"a route of leaderless keys");
     }
+}
+
+/// The policies are applied to the whole command, so that a refusal leaves no part of it done.
+Routed LeaderlessRouters::split(const RouteInput& in, PartSender* leaders) {
+    if (!keys_.apply_policies(in, rules_.is_write(in))) return Routed::refused;
+    return splitter_.route_by_keys(in, leaders);
 }
 
 /// Returns Routed::here once the one coordinator may use any key.

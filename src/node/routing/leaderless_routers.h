@@ -26,6 +26,8 @@ class LeaderlessRouters {
     Routed take(Route route, const RouteInput& in, const CommandFacts& command);
     /// For a step of a cross-shard transaction.
     Routed route_step(const RouteInput& in);
+    /// `leaders` sends the parts on linearizable keys.
+    Routed split(const RouteInput& in, PartSender* leaders = nullptr);
     /// Pauses a command whose key is corrupt on this node until other replicas have sent its keys.
     void fetch_corrupt_keys(const RouteInput& in, ShardId shard);
 

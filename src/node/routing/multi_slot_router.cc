@@ -30,7 +30,7 @@ Routed MultiSlotRouter::route_read(const RouteInput& in, const CommandFacts& com
     using Slots = ClusterClient::Command::Slots;
     ClusterClient& state = in.client.cluster;
     const bool is_split = in.spec().spread == Spread::by_keys;
-    if (peers_.levels.policies() != nullptr) (void)keys_.apply_policies(in, false);
+    (void)keys_.apply_policies(in, false);
     LocalRead read(peers_, in, !is_split);
     const bool may_read_here = !state.request.must_join && state.command.slots != Slots::damaged_here &&
                                !state.attempt.joined && !runs_script(in.spec()) &&

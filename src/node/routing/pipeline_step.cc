@@ -62,7 +62,8 @@ PipelineStep pipeline_step_of(const RouteInput& in, const CommandRules& rules, S
     }
     const bool has_one_coordinator = plans.ring().traits().has_one_coordinator;
     step.follows_earlier |= has_one_coordinator;
-    if (step.path && step.path->to != CommandPath::To::coordinator && plans.ring().traits().has_transactions)
+    if (step.path && step.path->to != CommandPath::To::coordinator &&
+        plans.ring().traits().reaches_other_slots())
         step.follows_earlier = step.precedes_later = true;
     // WAIT follows the writes on their own paths, and its timeout runs from now.
     if (spec.spread == Spread::wait) step.follows_earlier = false;

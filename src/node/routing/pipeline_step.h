@@ -2,7 +2,7 @@
 //
 //   command                                      waits for earlier ones    later ones wait for it
 //   any, with one coordinator                    yes                       yes
-//   linearizable, on a ring with transactions    yes                       yes
+//   linearizable, except in the mode `all`       yes                       yes
 //   without keys (PUBLISH, DBSIZE), script, SORT yes                       yes
 //   adds to a list, sorted set or stream         yes                       no
 //   any other (GET, SET, HSET)                   no                        no

@@ -35,7 +35,7 @@ void CrossShardRouter::add_facts(const RouteInput& in, const RingFacts& ring, Co
     if (command.watches_versions && command.may_touch_any_key && keys.slot)
         command.lacks_quorum = !parts_.has_quorum(shard_of(*keys.slot), Consistency::local_quorum);
     if (keys.has_one_slot || spec.spread != Spread::none) return;
-    if (parts_.peers.levels.policies() != nullptr) (void)leaderless_.keys().apply_policies(in, false);
+    (void)leaderless_.keys().apply_policies(in, false);
     const Consistency level = parts_.peers.levels.level(in.client, may_change_data(spec));
     command.is_level_one = level == Consistency::one;
     command.lacks_quorum = std::ranges::any_of(keys.named, [&](const CommandKeys::Use& use) {
@@ -65,8 +65,7 @@ void CrossShardRouter::add_watched_keys(const RouteInput& in, const RingFacts& r
 
 Routed CrossShardRouter::begin(const RouteInput& in) {
     const bool writes = parts_.rules.is_write(in);
-    if (parts_.peers.levels.policies() != nullptr && !leaderless_.keys().apply_policies(in, writes))
-        return Routed::refused;
+    if (!leaderless_.keys().apply_policies(in, writes)) return Routed::refused;
     if (!in.client.replies->empty()) return in.wait_for_replies();
     if (const std::optional<Routed> routed = runs_queue(in.spec()) ? admit_exec(in) : std::nullopt)
         return *routed;

@@ -33,7 +33,7 @@ struct LinearizableClient {
         uint64_t attempt = 0;  // 0: the watch is lost
     };
     std::optional<Watch> watch;
-    uint64_t watched_in_epoch = 0;  // of the ring at the last WATCH, of whichever level
+    uint64_t watched_in_epoch = 0;  // of the ring at the first WATCH, of whichever level
 
     /// The groups that the last write went to. WAIT asks their leaders.
     boost::container::small_vector<GroupId, 1> wrote_in;

@@ -64,7 +64,7 @@ void LevelRouter::add_facts(const RouteInput& in, CommandFacts& command) const {
     CommandKeys& keys = command.keys;
     command.wrote_linearizable = !state.wrote_in.empty();
     if (in.spec().spread == Spread::watch) {
-        state.watched_in_epoch = ring().epoch();
+        if (!watch && !command.watches_on_coordinator) state.watched_in_epoch = ring().epoch();
         if (watch && keys.has_linearizable) keys.add_slot(watch->slot);
     }
     if (!runs_queue(in.spec())) return;
@@ -82,22 +82,11 @@ void LevelRouter::add_facts(const RouteInput& in, CommandFacts& command) const {
         (watch && !has_linearizable_cells(ring())) || (is_mixed && state.watched_in_epoch != ring().epoch());
 }
 
-/// Returns false, and sets the error, if an argument is larger than its key's policy allows.
-bool LevelRouter::applies_policies(const RouteInput& in) const {
-    return parts_.peers.levels.policies() == nullptr ||
-           parts_.leaderless.keys().apply_policies(in, parts_.rules.is_write(in));
-}
-
 Routed LevelRouter::route_to_leader(const RouteInput& in, SlotId slot) {
-    if (!applies_policies(in)) return Routed::refused;
+    if (!parts_.leaderless.keys().apply_policies(in, parts_.rules.is_write(in))) return Routed::refused;
     if (__builtin_expect(runs_queue(in.spec()), 0)) return to_leader_.route_exec(in, slot);
     if (__builtin_expect(in.spec().spread == Spread::watch, 0)) return to_leader_.route_watch(in, slot);
     return to_leader_.route(in, slot);
-}
-
-Routed LevelRouter::split(const RouteInput& in) {
-    return applies_policies(in) ? parts_.leaderless.splitter().route_by_keys(in, &to_leader_)
-                                : Routed::refused;
 }
 
 Routed LevelRouter::route_wait(const RouteInput& in) {

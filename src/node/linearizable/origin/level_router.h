@@ -25,7 +25,6 @@ class LevelRouter {
     void add_facts(const RouteInput& in, CommandFacts& command) const;
 
     Routed route_to_leader(const RouteInput& in, SlotId slot);
-    Routed split(const RouteInput& in);
     Routed route_wait(const RouteInput& in);
     Routed route_flush_part(const RouteInput& in);
     Routed wait_for_one_group(const RouteInput& in);
@@ -41,7 +40,6 @@ class LevelRouter {
   private:
     const RingTable& ring() const { return parts_.peers.plans.ring(); }
     std::optional<Routed> route_own_command(const RouteInput& in);
-    bool applies_policies(const RouteInput& in) const;
 
     const LeaderRouter::Parts parts_;
     LeaderRouter to_leader_;

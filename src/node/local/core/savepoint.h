@@ -36,7 +36,8 @@ class Savepoint {
     /// Restores the copied keys by further changes in the batch, which the caller must commit.
     void roll_back();
 
-    /// Undoes a command that an unreadable page has interrupted. Keys that it found expired stay removed.
+    /// Undoes a command that a cold or unreadable page has interrupted, or a pop that must block instead.
+    /// Keys that it found expired stay removed.
     void roll_back_command();
     /// The same for one command of a script or transaction, whose earlier commands stay.
     void begin_inner_command();

@@ -103,6 +103,8 @@ TEST_F(Policies, EntriesAreBounded) {
     const std::string value(21, 'v'),
         refusal = "-ERR entry is larger than its key's policy allows (max-entry)\r\n";
     EXPECT_EQ((*client_)("SET " + key_ + " " + value), refusal);
+    EXPECT_EQ((*client_)("TORC.WITH W one MSET " + plain_ + " v " + key_ + " " + value), refusal);
+    EXPECT_EQ((*client_)("TORC.WITH R one GET " + plain_), "$-1\r\n") << "a part of the refused MSET has run";
     EXPECT_EQ((*client_)("MULTI"), "+OK\r\n");
     EXPECT_EQ((*client_)("SET " + key_ + " " + value), "+QUEUED\r\n");
     EXPECT_THAT((*client_)("EXEC"),

@@ -45,9 +45,10 @@ TEST_F(TypeGate, EachTypeWaitsForItsFirstBusVersion) {
             EXPECT_THAT(ask(words, row.first_bus_version), Not(HasSubstr("need a release"))) << words[0];
         }
     }
-    EXPECT_EQ(ask({"JSON.GET", "key"}, 0),
+    EXPECT_EQ(ask({"JSON.GET", "key"}, bus_since::kDatabases - 1),
               "-ERR JSON documents and Bloom filters need a release that has them on every node of the "
               "cluster\r\n");
+    EXPECT_THAT(ask({"JSON.GET", "key"}, bus_since::kDatabases), Not(HasSubstr("need a release")));
 }
 
 }  // namespace type_gate_test
