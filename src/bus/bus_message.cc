@@ -155,14 +155,6 @@ void extend_ack(std::string& frame, size_t at) {
     store_le(more, static_cast<uint16_t>(load_le<uint16_t>(more) + 1));
 }
 
-void append_message(std::string& frame, const SyncMessage& message) {
-    append_fields(frame, BusKind::sync, {}, message.op);
-}
-
-void append_message(std::string& frame, const QuestionMessage& message) {
-    append_fields(frame, BusKind::question, {}, message.number);
-}
-
 void append_message(std::string& frame, const SendingMessage& message) {
     append_fields(frame, BusKind::sending, {}, message.number, message.thread, message.threads);
 }
@@ -184,18 +176,6 @@ void append_message(std::string& frame, const UsersMessage& message) {
 
 void append_message(std::string& frame, const FunctionsMessage& message) {
     append_fields(frame, BusKind::functions, message.news);
-}
-
-void append_message(std::string& frame, const TrackingMessage& message) {
-    append_fields(frame, BusKind::tracking, {}, message.wants);
-}
-
-void append_message(std::string& frame, const EventsMessage& message) {
-    append_fields(frame, BusKind::events, {}, message.kinds);
-}
-
-void append_message(std::string& frame, const TellingMessage& message) {
-    append_fields(frame, BusKind::telling, {}, message.since);
 }
 
 void append_message(std::string& frame, const ChangedMessage& message) {
@@ -224,14 +204,6 @@ void append_message(std::string& frame, const SubscribersMessage& message) {
         append_le<uint32_t>(frame, static_cast<uint32_t>(entry.added));
         append_string(frame, entry.name);
     }
-}
-
-void append_message(std::string& frame, const ConfirmMessage& message) {
-    append_fields(frame, BusKind::confirm, {}, message.number);
-}
-
-void append_message(std::string& frame, const RoundMessage& message) {
-    append_fields(frame, BusKind::round, {}, message.reached, message.fence);
 }
 
 void append_message(std::string& frame, const ProgressMessage& message) {
@@ -320,18 +292,6 @@ void append_message(std::string& frame, const ExchangeMessage& message, bool rep
                              message.bytes);
     append_simple(frame, BusKind::exchange, message.op, message.least == kAllOwners ? 0 : message.least,
                   message.bytes);
-}
-
-void append_message(std::string& frame, const SessionEnd& message) {
-    append_fields(frame, BusKind::session_end, {}, message.session);
-}
-
-void append_message(std::string& frame, const FlushMessage& message) {
-    append_fields(frame, BusKind::flush, {}, message.op, static_cast<uint8_t>(message.onward));
-}
-
-void append_message(std::string& frame, const UnblockMessage& message) {
-    append_fields(frame, BusKind::unblock, {}, message.client, static_cast<uint8_t>(message.with_error));
 }
 
 void append_message(std::string& frame, const ReapMessage& message) {
@@ -500,31 +460,6 @@ std::optional<ExchangeMessage> decode_exchange_reply(std::string_view body) {
     return reader.finish(ExchangeMessage{reader.u64(), read_status(reader), reader.rest()});
 }
 
-std::optional<SessionEnd> decode_session_end(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(SessionEnd{reader.u64()});
-}
-
-std::optional<UnblockMessage> decode_unblock(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(UnblockMessage{reader.u64(), reader.flag()});
-}
-
-std::optional<FlushMessage> decode_flush(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(FlushMessage{reader.u64(), reader.flag()});
-}
-
-std::optional<SyncMessage> decode_sync(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(SyncMessage{reader.u64()});
-}
-
-std::optional<QuestionMessage> decode_question(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(QuestionMessage{reader.u64()});
-}
-
 std::optional<SendingMessage> decode_sending(std::string_view body) {
     WireReader reader(body);
     const SendingMessage message{reader.u64(), reader.u16(), reader.u16()};
@@ -542,26 +477,6 @@ std::optional<PublishMessage> decode_publish(std::string_view body) {
     const uint64_t type = reader.varint(kPublishEvent);
     return reader.finish(
         PublishMessage{type == kPublishShard, read_string(reader), read_string(reader), type == kPublishEvent});
-}
-
-std::optional<TrackingMessage> decode_tracking(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(TrackingMessage{reader.flag()});
-}
-
-std::optional<EventsMessage> decode_events(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(EventsMessage{reader.u64()});
-}
-
-std::optional<TellingMessage> decode_telling(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(TellingMessage{reader.u64()});
-}
-
-std::optional<RoundMessage> decode_round(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(RoundMessage{reader.u64(), reader.u64()});
 }
 
 std::optional<ProgressMessage> decode_progress(std::string_view body) {
@@ -626,11 +541,6 @@ std::optional<SubscribersMessage> decode_subscribers(std::string_view body) {
         message.entries.push_back({kind, static_cast<int32_t>(reader.u32()), read_string(reader)});
     }
     return reader.finish(std::move(message));
-}
-
-std::optional<ConfirmMessage> decode_confirm(std::string_view body) {
-    WireReader reader(body);
-    return reader.finish(ConfirmMessage{reader.u64()});
 }
 
 std::optional<ReapMessage> decode_reap(std::string_view body) {

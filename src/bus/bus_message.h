@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -191,18 +192,26 @@ struct ExchangeMessage {  // and its reply
 };
 struct SessionEnd {
     uint64_t session = 0;
+    static constexpr BusKind kKind = BusKind::session_end;
+    auto fields() { return std::tie(session); }
 };
 struct FlushMessage {
     uint64_t op = 0;
     bool onward = false;  // the receiver first flushes its own messages to its peers
+    static constexpr BusKind kKind = BusKind::flush;
+    auto fields() { return std::tie(op, onward); }
 };
 struct UnblockMessage {
     uint64_t client = 0;  // its id on the sender
     bool with_error = false;
+    static constexpr BusKind kKind = BusKind::unblock;
+    auto fields() { return std::tie(client, with_error); }
 };
 /// Answered once everything that the receiver had logged when this came is synced.
 struct SyncMessage {
     uint64_t op = 0;
+    static constexpr BusKind kKind = BusKind::sync;
+    auto fields() { return std::tie(op); }
 };
 /// Tombstones that nobody needs any more: each goes where it still has this digest.
 struct ReapMessage {
@@ -214,6 +223,8 @@ struct ReapMessage {
 /// knows of me and over this very link? There's no answer while it doesn't.
 struct QuestionMessage {
     uint64_t number = 0;
+    static constexpr BusKind kKind = BusKind::question;
+    auto fields() { return std::tie(number); }
 };
 struct SendingMessage {
     uint64_t number = 0;  // the question's
@@ -267,6 +278,8 @@ struct SubscribersMessage {
 };
 struct ConfirmMessage {
     uint64_t number = 0;
+    static constexpr BusKind kKind = BusKind::confirm;
+    auto fields() { return std::tie(number); }
 };
 
 /// The ACL users, as node/local/core/shared_users.h writes them.
@@ -294,6 +307,8 @@ struct ScriptMessage {
 /// The keyspace events that the sender publishes to its clients (node/peers/event_relay.h).
 struct EventsMessage {
     uint64_t kinds = 0;  // Notifier::kinds(); 0 ends the subscription
+    static constexpr BusKind kKind = BusKind::events;
+    auto fields() { return std::tie(kinds); }
 };
 
 /// A message of one consensus group, between the first I/O threads of two nodes.
@@ -305,9 +320,13 @@ struct ConsensusMessage {
 /// The sender has clients that cache what they read, or has none any more.
 struct TrackingMessage {
     bool wants = false;
+    static constexpr BusKind kKind = BusKind::tracking;
+    auto fields() { return std::tie(wants); }
 };
 struct TellingMessage {
     uint64_t since = 0;  // the sender's number for the time from which on it has told everything
+    static constexpr BusKind kKind = BusKind::telling;
+    auto fields() { return std::tie(since); }
 };
 struct ChangedMessage {
     std::vector<std::string_view> keys;
@@ -330,6 +349,8 @@ struct WrittenMessage {
 struct RoundMessage {
     uint64_t reached = 0;  // by the sender, when it began the frame
     uint64_t fence = 0;
+    static constexpr BusKind kKind = BusKind::round;
+    auto fields() { return std::tie(reached, fence); }
 };
 struct ProgressMessage {
     uint64_t actor = 0;
@@ -374,6 +395,24 @@ void append_fields(std::string& frame, BusKind kind, std::string_view rest, Fiel
     frame.append(head, sizeof head).append(rest);
 }
 
+/// A message whose body is nothing but its fields(): integers and flags, of which any value is valid.
+template <class Message>
+concept FixedMessage = requires(Message message) { message.fields(); };
+
+template <FixedMessage Message>
+void append_message(std::string& frame, Message message) {
+    std::apply([&](auto... fields) { append_fields(frame, Message::kKind, {}, fields...); },
+               message.fields());
+}
+
+template <FixedMessage Message>
+std::optional<Message> decode_fixed(std::string_view body) {
+    WireReader reader(body);
+    Message message;
+    std::apply([&](auto&... fields) { (reader.read(fields), ...); }, message.fields());
+    return reader.finish(message);
+}
+
 void append_message(std::string& frame, const MergeMessage&);
 void append_message(std::string& frame, const PatchMessage&);
 void append_message(std::string& frame, const AckMessage&);
@@ -384,12 +423,7 @@ void append_message(std::string& frame, const ReadReply&);
 void append_message(std::string& frame, const ForwardMessage&);
 void append_message(std::string& frame, const ForwardReply&);
 void append_message(std::string& frame, const ExchangeMessage&, bool reply);
-void append_message(std::string& frame, const SessionEnd&);
-void append_message(std::string& frame, const UnblockMessage&);
-void append_message(std::string& frame, const FlushMessage&);
 void append_message(std::string& frame, const ReapMessage&);
-void append_message(std::string& frame, const SyncMessage&);
-void append_message(std::string& frame, const QuestionMessage&);
 void append_message(std::string& frame, const SendingMessage&);
 void append_message(std::string& frame, const LeaseRequest&);
 void append_message(std::string& frame, const LeaseGrant&);
@@ -397,17 +431,12 @@ void append_message(std::string& frame, const DoubtMessage&);
 void append_message(std::string& frame, const PublishMessage&);
 void append_message(std::string& frame, const UsersMessage& message);
 void append_message(std::string& frame, const FunctionsMessage& message);
-void append_message(std::string& frame, const TrackingMessage& message);
-void append_message(std::string& frame, const EventsMessage& message);
 void append_message(std::string& frame, const ScriptMessage& message);
 void append_message(std::string& frame, const BacklogMessage& message);
 void append_message(std::string& frame, const ConsensusMessage& message);
-void append_message(std::string& frame, const TellingMessage& message);
 void append_message(std::string& frame, const ChangedMessage& message);
 void append_message(std::string& frame, const WrittenMessage& message);
 void append_message(std::string& frame, const SubscribersMessage& message);
-void append_message(std::string& frame, const ConfirmMessage& message);
-void append_message(std::string& frame, const RoundMessage& message);
 void append_message(std::string& frame, const ProgressMessage& message);
 
 /// Walks a frame.
@@ -440,27 +469,17 @@ bool decode_forward_into(ForwardMessage& message, std::string_view body);
 std::optional<ForwardReply> decode_forward_reply(std::string_view body);
 std::optional<ExchangeMessage> decode_exchange(std::string_view body);
 std::optional<ExchangeMessage> decode_exchange_reply(std::string_view body);
-std::optional<SessionEnd> decode_session_end(std::string_view body);
-std::optional<UnblockMessage> decode_unblock(std::string_view body);
-std::optional<FlushMessage> decode_flush(std::string_view body);
 std::optional<ReapMessage> decode_reap(std::string_view body);
-std::optional<SyncMessage> decode_sync(std::string_view body);
-std::optional<QuestionMessage> decode_question(std::string_view body);
 std::optional<SendingMessage> decode_sending(std::string_view body);
 std::optional<LeaseRequest> decode_lease_request(std::string_view body);
 std::optional<LeaseGrant> decode_lease_grant(std::string_view body);
 std::optional<DoubtMessage> decode_doubt(std::string_view body);
-std::optional<TrackingMessage> decode_tracking(std::string_view body);
 std::optional<ScriptMessage> decode_script(std::string_view body);
 std::optional<BacklogMessage> decode_backlog(std::string_view body);
-std::optional<EventsMessage> decode_events(std::string_view body);
 std::optional<ConsensusMessage> decode_consensus(std::string_view body);
-std::optional<TellingMessage> decode_telling(std::string_view body);
 std::optional<ChangedMessage> decode_changed(std::string_view body);
 std::optional<WrittenMessage> decode_written(std::string_view body);
 std::optional<SubscribersMessage> decode_subscribers(std::string_view body);
-std::optional<ConfirmMessage> decode_confirm(std::string_view body);
-std::optional<RoundMessage> decode_round(std::string_view body);
 std::optional<ProgressMessage> decode_progress(std::string_view body);
 std::optional<PublishMessage> decode_publish(std::string_view body);
 

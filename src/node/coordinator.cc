@@ -253,7 +253,7 @@ void Coordinator::on_link_down(BusLink& socket) {
 static bool take_subscriptions(PeerLayer& peers, PeerLink& link, BusFrameReader& reader) {
     while (const auto message = reader.next()) {
         if (message->kind == BusKind::events) {
-            if (const auto wanted = decode_events(message->body))
+            if (const auto wanted = decode_fixed<EventsMessage>(message->body))
                 peers.events.on_subscription(link.peer, *wanted);
         } else if (message->kind == BusKind::script) {
             if (const auto script = decode_script(message->body)) peers.scripts.on_message(link, *script);
@@ -356,18 +356,19 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
         case BusKind::confirm:
             return peers_.subscribers.on_message(link, arrived.message);
         case BusKind::flush:
-            return if_decoded(decode_flush(body), [&](auto& flush) { messages_.on_message(link, flush); });
+            return if_decoded(decode_fixed<FlushMessage>(body),
+                              [&](auto& flush) { messages_.on_message(link, flush); });
         case BusKind::unblock:
-            return if_decoded(decode_unblock(body),
+            return if_decoded(decode_fixed<UnblockMessage>(body),
                               [&](auto& unblock) { peers_.runner.end_replica_wait(link.number, unblock); });
         case BusKind::events:
-            return if_decoded(decode_events(body),
+            return if_decoded(decode_fixed<EventsMessage>(body),
                               [&](auto& wanted) { peers_.events.on_subscription(link.peer, wanted); });
         case BusKind::script:
             return if_decoded(decode_script(body),
                               [&](auto& script) { peers_.scripts.on_message(link, script); });
         case BusKind::question:
-            return if_decoded(decode_question(body), [&](auto& question) {
+            return if_decoded(decode_fixed<QuestionMessage>(body), [&](auto& question) {
                 peers_.sources.on_question(link, question, worker_.index, worker_.count);
             });
         case BusKind::sending:

@@ -100,13 +100,13 @@ bool decode(const BusFrameReader::Message& message) {
         case BusKind::exchange_reply:
             return decode_exchange(message.body).has_value();
         case BusKind::session_end:
-            return decode_session_end(message.body).has_value();
+            return decode_fixed<SessionEnd>(message.body).has_value();
         case BusKind::reap:
             return decode_reap(message.body).has_value();
         case BusKind::sync:
-            return decode_sync(message.body).has_value();
+            return decode_fixed<SyncMessage>(message.body).has_value();
         case BusKind::question:
-            return decode_question(message.body).has_value();
+            return decode_fixed<QuestionMessage>(message.body).has_value();
         case BusKind::sending:
             return decode_sending(message.body).has_value();
         case BusKind::doubt:
@@ -117,27 +117,27 @@ bool decode(const BusFrameReader::Message& message) {
         case BusKind::functions:
             return true;  // node/local/core/replicated_map.h reads them
         case BusKind::tracking:
-            return decode_tracking(message.body).has_value();
+            return decode_fixed<TrackingMessage>(message.body).has_value();
         case BusKind::telling:
-            return decode_telling(message.body).has_value();
+            return decode_fixed<TellingMessage>(message.body).has_value();
         case BusKind::changed:
             return decode_changed(message.body).has_value();
         case BusKind::flush:
-            return decode_flush(message.body).has_value();
+            return decode_fixed<FlushMessage>(message.body).has_value();
         case BusKind::unblock:
-            return decode_unblock(message.body).has_value();
+            return decode_fixed<UnblockMessage>(message.body).has_value();
         case BusKind::written:
             return decode_written(message.body).has_value();
         case BusKind::subscribers:
             return decode_subscribers(message.body).has_value();
         case BusKind::confirm:
-            return decode_confirm(message.body).has_value();
+            return decode_fixed<ConfirmMessage>(message.body).has_value();
         case BusKind::round:
-            return decode_round(message.body).has_value();
+            return decode_fixed<RoundMessage>(message.body).has_value();
         case BusKind::progress:
             return decode_progress(message.body).has_value();
         case BusKind::events:
-            return decode_events(message.body).has_value();
+            return decode_fixed<EventsMessage>(message.body).has_value();
         case BusKind::consensus:
             return decode_consensus(message.body).has_value();
         case BusKind::lease_request:
@@ -204,7 +204,7 @@ TEST(BusMessage, AFrameCarriesItsHeadAndAllMessages) {
 }
 
 TEST(BusMessage, RoundsComeBackAsTheyWere) {
-    const auto round = decode_round(body_of(RoundMessage{9, 7}));
+    const auto round = decode_fixed<RoundMessage>(body_of(RoundMessage{9, 7}));
     ASSERT_TRUE(round);
     EXPECT_EQ(round->reached, 9u);
     EXPECT_EQ(round->fence, 7u);
@@ -213,7 +213,7 @@ TEST(BusMessage, RoundsComeBackAsTheyWere) {
     EXPECT_FALSE(decode_progress(body_of(progress) + "x"));
     const ProgressMessage refilling{.is_refilling = true};
     EXPECT_EQ(decode_progress(body_of(refilling)), refilling);
-    EXPECT_FALSE(decode_round("short"));
+    EXPECT_FALSE(decode_fixed<RoundMessage>("short"));
 }
 
 TEST(BusMessage, LeasesComeBackAsTheyWere) {
@@ -294,8 +294,8 @@ TEST(BusMessage, EachComesBackAsItWas) {
     EXPECT_EQ(decode_exchange(request_body)->bytes, "roots");
     EXPECT_EQ(decode_exchange(body_of(ExchangeMessage{7, BusStatus::done, ""}, false))->least, kAllOwners);
 
-    EXPECT_EQ(decode_sync(body_of(SyncMessage{12}))->op, 12u);
-    EXPECT_EQ(decode_question(body_of(QuestionMessage{13}))->number, 13u);
+    EXPECT_EQ(decode_fixed<SyncMessage>(body_of(SyncMessage{12}))->op, 12u);
+    EXPECT_EQ(decode_fixed<QuestionMessage>(body_of(QuestionMessage{13}))->number, 13u);
     const auto sending = decode_sending(body_of(SendingMessage{14, 2, 3}));
     ASSERT_TRUE(sending);
     EXPECT_EQ(sending->number, 14u);
@@ -313,7 +313,7 @@ TEST(BusMessage, EachComesBackAsItWas) {
     EXPECT_TRUE(published->to_shard_channel);
     EXPECT_EQ(published->channel, "news");
     EXPECT_EQ(published->text, "text");
-    const auto end = decode_session_end(body_of(SessionEnd{11}));
+    const auto end = decode_fixed<SessionEnd>(body_of(SessionEnd{11}));
     ASSERT_TRUE(end);
     EXPECT_EQ(end->session, 11u);
 }
@@ -387,10 +387,10 @@ TEST(BusMessage, ABodyCutAnywhereIsRefused) {
     whole(body_of(ReadMessage{3, false, {"a", "", "ccc"}}), decode_read);
     whole(body_of(ReadMessage{3, false, {"a", "", "ccc"}, 5}), decode_read);
     whole(body_of(a_forward()), decode_forward);
-    whole(body_of(SessionEnd{3}), decode_session_end);
-    whole(body_of(UnblockMessage{3, true}), decode_unblock);
-    whole(body_of(FlushMessage{3, true}), decode_flush);
-    whole(body_of(SyncMessage{3}), decode_sync);
+    whole(body_of(SessionEnd{3}), decode_fixed<SessionEnd>);
+    whole(body_of(UnblockMessage{3, true}), decode_fixed<UnblockMessage>);
+    whole(body_of(FlushMessage{3, true}), decode_fixed<FlushMessage>);
+    whole(body_of(SyncMessage{3}), decode_fixed<SyncMessage>);
 }
 
 TEST(BusMessage, TheKeyToPrefetchIsFoundWhereThereIsOne) {

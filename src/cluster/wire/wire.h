@@ -56,6 +56,11 @@ class WireReader {
     int64_t i64() { return in_.fixed<int64_t>(); }
     /// Fails on a byte other than 0 and 1.
     bool flag() { return varint(1) == 1; }
+    void read(bool& field) { field = flag(); }
+    template <class Integer>
+    void read(Integer& field) {
+        field = in_.fixed<Integer>();
+    }
     /// Fails on more than 64 bits and on a longer form than needed: one value, one form.
     uint64_t varint() { return in_.varint(); }
     /// A varint that may not exceed `most`: counts, and the lengths of what follows.

@@ -84,7 +84,8 @@ void Fencing::check_gc_epoch(PeerLink& link, BusFrameReader& reader) {
     ReapingRounds& rounds = *cluster_.rounds;
     BusFrameReader rest = reader;
     const auto first = rest.next();
-    const auto sent = first && first->kind == BusKind::round ? decode_round(first->body) : std::nullopt;
+    const auto sent =
+        first && first->kind == BusKind::round ? decode_fixed<RoundMessage>(first->body) : std::nullopt;
     if (sent) {
         reader = rest;
         rounds.hear_fence(link.peer, sent->fence);

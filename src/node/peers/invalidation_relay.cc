@@ -196,12 +196,12 @@ void InvalidationRelay::send(const WrittenMessage& message, uint64_t came_by) {
 
 bool InvalidationRelay::on_message(PeerLink& link, const BusFrameReader::Message& message) {
     if (message.kind == BusKind::tracking) {
-        const auto subscription = decode_tracking(message.body);
+        const auto subscription = decode_fixed<TrackingMessage>(message.body);
         if (!subscription) return false;
         const uint64_t since = cluster_.tracking_peers.asked(link.peer, subscription->wants, clock_.now_ms());
         if (subscription->wants) append_message(links_.frame_of(link), TellingMessage{since});
     } else if (message.kind == BusKind::telling) {
-        const auto answer = decode_telling(message.body);
+        const auto answer = decode_fixed<TellingMessage>(message.body);
         if (!answer) return false;
         // No reply has waited for an older peer, so a client may have missed its writes.
         const bool was_awaited = link.version() >= bus_since::kSubscribers;

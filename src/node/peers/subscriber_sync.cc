@@ -40,7 +40,7 @@ void SubscriberSync::follow_topology() {
 
 bool SubscriberSync::on_message(PeerLink& link, const BusFrameReader::Message& message) {
     if (message.kind == BusKind::confirm) {
-        const auto confirmation = decode_confirm(message.body);
+        const auto confirmation = decode_fixed<ConfirmMessage>(message.body);
         const auto to = outgoing_.find(link.number);
         if (!confirmation || to == outgoing_.end()) return false;
         to->second.confirmed = confirmation->number;

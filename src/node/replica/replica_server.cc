@@ -98,9 +98,11 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
             forwards_.serve(link, forward_, arrived.key);
             return true;
         case BusKind::session_end:
-            return if_decoded(decode_session_end(body), [&](auto& end) { sessions_.end(link, end.session); });
+            return if_decoded(decode_fixed<SessionEnd>(body),
+                              [&](auto& end) { sessions_.end(link, end.session); });
         case BusKind::sync:
-            return if_decoded(decode_sync(body), [&](auto& sync) { answers_.serve_sync(link, sync); });
+            return if_decoded(decode_fixed<SyncMessage>(body),
+                              [&](auto& sync) { answers_.serve_sync(link, sync); });
         case BusKind::exchange:
             return if_decoded(decode_exchange(body), [&](auto& exchange) { serve_exchange(from, exchange); });
         default:

@@ -154,7 +154,7 @@ TEST_F(ClusterWaits, WhoRelayedOneTellsThatItsClientLeft) {
     its_client_leaves();
     const std::vector<Sent> ends = sent_to(kC, BusKind::session_end);
     ASSERT_THAT(ends, SizeIs(1));
-    EXPECT_EQ(decode_session_end(ends[0].body)->session, decode_forward(relayed[0].body)->session);
+    EXPECT_EQ(decode_fixed<SessionEnd>(ends[0].body)->session, decode_forward(relayed[0].body)->session);
 }
 
 TEST_F(ClusterWaits, WhereOneWasSentAgainHearsThatItsClientLeft) {
