@@ -11,6 +11,7 @@ endif()
 
 # Prints how even the ring is and how much joins and leaves move.
 add_executable(ring-balance EXCLUDE_FROM_ALL ring_balance.cc)
+target_include_directories(ring-balance PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(ring-balance PRIVATE torc_cluster)
 
 # The load of bench/instructions.

@@ -135,10 +135,4 @@ unsigned RingPlacement::append(unsigned shard, bool whole_walk, std::vector<Node
     return owners;
 }
 
-void preference_list(std::span<const RingMember> members, std::span<const Token> tokens, ShardId shard,
-                     uint32_t replication_factor, bool whole_walk, std::vector<NodeId>& out) {
-    out.clear();
-    RingPlacement(members, tokens, replication_factor).append(shard, whole_walk, out);
-}
-
 }  // namespace torc

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 
@@ -115,34 +114,6 @@ std::vector<ShardId> RingTable::gained(NodeId id) const {
     std::vector<ShardId> shards;
     for_each_shard(next_owned(id) & ~owned(id), [&](ShardId shard) { shards.push_back(shard); });
     return shards;
-}
-
-RingBalance balance_of(const RingState& ring) {
-    RingPlacement placement(ring.members, ring.tokens, ring.replication_factor);
-    std::map<NodeId, unsigned> held;
-    std::vector<NodeId> list;
-    size_t all = 0;
-    for (unsigned shard = 0; shard < kShards; ++shard) {
-        list.clear();
-        all += placement.append(shard, false, list);
-        for (const NodeId id : list) ++held[id];
-    }
-    RingBalance balance;
-    if (held.empty()) return balance;
-    balance.mean_shards = static_cast<double>(all) / static_cast<double>(held.size());
-    // Of each datacenter, what its nodes that hold anything hold for each vnode of theirs.
-    std::map<std::string_view, std::pair<double, double>> by_datacenter;  // shards, vnodes
-    for (const auto& [id, shards] : held) {
-        auto& [sum, vnodes] = by_datacenter[ring.member(id)->datacenter];
-        sum += shards;
-        vnodes += ring.member(id)->vnodes;
-    }
-    for (const auto& [id, shards] : held) {
-        const RingMember& member = *ring.member(id);
-        const auto& [sum, vnodes] = by_datacenter[member.datacenter];
-        balance.worst_over_mean = std::max(balance.worst_over_mean, shards / (sum * member.vnodes / vnodes));
-    }
-    return balance;
 }
 
 }  // namespace torc

@@ -26,15 +26,4 @@ std::vector<Token> tokens_after_leave(std::span<const RingMember> members, std::
 std::vector<Token> tokens_after_factor_change(std::span<const RingMember> members, std::span<const Token> tokens,
                                               uint32_t present_factor, uint32_t next_factor);
 
-/// The preference list of one shard by the rule of ring.h, and the rest of the walk behind it when
-/// `whole_walk`. Used by RingTable and by the allocator's search.
-void preference_list(std::span<const RingMember> members, std::span<const Token> tokens, ShardId shard,
-                     uint32_t replication_factor, bool whole_walk, std::vector<NodeId>& out);
-
-struct RingBalance {
-    double worst_over_mean = 0;  // most loaded node / mean, weighted by vnodes
-    double mean_shards = 0;
-};
-RingBalance balance_of(const RingState& ring);
-
 }  // namespace torc

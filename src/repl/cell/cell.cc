@@ -68,7 +68,6 @@ bool CellView::read(std::string_view bytes, bool is_valid) {
     for (const Dot& entry : cell->context) newest_ = std::max(newest_, entry.stamp);
     plain_ = winner != nullptr && !unseen && !are_racing_hyperloglogs(*cell);
     exists_ = winner != nullptr || unseen;
-    counter_ = !cell->totals.empty();
     if (winner != nullptr && winner->type != ValueType::string)
         show(winner->type,
              type_row(winner->type).unites ? concatenated_values(*cell, winner->type) : winner->bytes);
@@ -99,7 +98,6 @@ void CellView::show(ValueType type, std::string_view record) {
     type_ = type;
     winner_ = record;
     plain_ = exists_ = true;
-    counter_ = false;
     const auto end = type_ == ValueType::hash ? hash_end(winner_) : std::nullopt;
     if (end && (expire_at_ms_ == kNoExpiry || end->last_field_ms < expire_at_ms_)) expire_at_ms_ = end->last_field_ms;
 }
@@ -168,10 +166,6 @@ uint64_t CellView::digest() const {
     if (digest_ != 0) return digest_;
     const uint64_t form = static_cast<uint8_t>(bytes_[0]) & ~(is_paged_cell(bytes_) ? kCellOwn | kCellPaged : kCellOwn);
     return hash64(bytes_.substr(1, head_size_ - 1), form) ^ collections_;
-}
-
-bool CellView::is_counter() const {
-    return counter_;
 }
 
 }  // namespace torc

@@ -92,7 +92,6 @@ class CellView {
     uint64_t digest() const;
     /// Computes digest() once for all later calls.
     void keep_digest() { digest_ = digest(); }
-    bool is_counter() const;  // has totals
 
   private:
     bool read(std::string_view bytes, bool is_valid);
@@ -116,7 +115,6 @@ class CellView {
     Stamp newest_ = 0;
     bool plain_ = false;  // the winner's bytes are what is shown
     bool exists_ = false;
-    bool counter_ = false;
     bool has_late_additions_ = false;
 };
 

@@ -110,10 +110,6 @@ bool Exchange::was_equal() const {
     return impl_->was_equal;
 }
 
-ShardId Exchange::shard() const {
-    return impl_->shard;
-}
-
 Exchange::State Exchange::step() {
     Impl& self = *impl_;
     if (self.failed) return State::failed;

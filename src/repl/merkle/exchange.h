@@ -97,7 +97,6 @@ class Exchange {
     const ExchangeStats& stats() const;
     /// True when both were equal at the first look.
     bool was_equal() const;
-    ShardId shard() const;
 
   private:
     struct Impl;

@@ -7,6 +7,7 @@
 #include "cluster/paxos/agreement_state.h"
 #include "cluster/paxos/step_verdict.h"
 #include "cluster/ring/token_allocator.h"
+#include "tests/cluster/ring/ring_measures.h"
 
 namespace torc {
 namespace {

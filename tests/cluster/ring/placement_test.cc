@@ -9,6 +9,7 @@
 
 #include "base/random/rng.h"
 #include "cluster/ring/token_allocator.h"
+#include "tests/cluster/ring/ring_measures.h"
 
 namespace torc {
 namespace {

@@ -10,6 +10,7 @@
 #include "base/bytes/coding.h"
 #include "base/random/rng.h"
 #include "cluster/ring/token_allocator.h"
+#include "tests/cluster/ring/ring_measures.h"
 
 namespace torc {
 namespace {

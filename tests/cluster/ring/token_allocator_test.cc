@@ -10,6 +10,7 @@
 
 #include "base/random/rng.h"
 #include "cluster/ring/ring.h"
+#include "tests/cluster/ring/ring_measures.h"
 
 namespace torc {
 namespace {

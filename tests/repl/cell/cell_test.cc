@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "repl/versions/cell_codec.h"
 #include "tests/repl/cell_fixture.h"
 
 namespace torc {
@@ -33,7 +34,7 @@ TEST_F(Cells, AViewOfTheUsualCell) {
     EXPECT_EQ(view.siblings(), 1u);
     EXPECT_EQ(view.values(), std::vector<std::string>{"v"});
     EXPECT_EQ(view.newest(), 1001u);
-    EXPECT_FALSE(view.is_counter());
+    EXPECT_TRUE(decode_valid_cell(view.bytes()).totals.empty());
     EXPECT_EQ(view.context().entries, (std::vector<Dot>{{1, 1001, 1001}}));
 }
 
@@ -167,7 +168,7 @@ TEST_F(Cells, DigestsTellCellsApart) {
 TEST_F(Cells, ACounterFromNothing) {
     a.incr();
     EXPECT_TRUE(a.view().exists());
-    EXPECT_TRUE(a.view().is_counter());
+    EXPECT_FALSE(decode_valid_cell(a.view().bytes()).totals.empty());
     EXPECT_FALSE(a.view().plain_value());
     EXPECT_EQ(a.get(), "1");
     a.incr(41);

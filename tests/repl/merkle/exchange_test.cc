@@ -75,7 +75,6 @@ TEST(Exchange, EqualCopiesCostOneRequest) {
     Exchange exchange(a, kShard);
     EXPECT_EQ(run(exchange, b), State::done);
     EXPECT_TRUE(exchange.was_equal());
-    EXPECT_EQ(exchange.shard(), kShard);
     EXPECT_EQ(exchange.stats().requests, 1u);
     EXPECT_LT(exchange.stats().bytes_out + exchange.stats().bytes_in, 20u);
     EXPECT_EQ(b.listed + b.merges, 0u);
