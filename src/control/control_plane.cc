@@ -409,13 +409,9 @@ void ControlPlane::refresh_facts() {
 /// Somebody held this node for down, and has said so ahead of gossip: it's answered as gossip would be.
 void ControlPlane::refute(uint64_t incarnation) {
     constexpr NodeId kSomebody = UINT64_MAX;
-    MembershipMessage message;
-    message.kind = MembershipMessage::Kind::want;
-    MemberUpdate accusation;
-    accusation.kind = MemberUpdate::Kind::vote;
-    accusation.facts.id = cluster_.self;
+    const MembershipMessage message{.kind = MembershipMessage::Kind::want};
+    auto accusation = MemberUpdate::about(state_.membership.self(), MemberUpdate::Kind::vote, kSomebody);
     accusation.facts.incarnation = incarnation;
-    accusation.voter = kSomebody;
     state_.membership.on_message(kSomebody, encode_message(message) + encode_update(accusation), state_.now());
 }
 

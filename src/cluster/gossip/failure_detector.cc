@@ -23,6 +23,11 @@ constexpr unsigned kMissedTooMany = 3;
 // Votes beyond this many change nothing more: Lifeguard's K.
 constexpr size_t kEnoughVotes = 3;
 
+/// Echoes what lets the prober recognize its question.
+MembershipMessage answer_to(const auto& question, Kind kind) {
+    return {.kind = kind, .target = question.target, .run = question.run, .stamp_ms = question.stamp_ms};
+}
+
 }  // namespace
 
 FailureDetector::FailureDetector(MemberTable& table, MemberPost& post, const Membership::Settings& settings,
@@ -100,15 +105,13 @@ void FailureDetector::pursue(MemberRecord& record, Now now) {
     if (waited >= (record.hurried ? timeout * 4 / 3 : timeout * 2)) suspect(record, now);
 }
 
+MembershipMessage FailureDetector::probe(Kind kind, NodeId target, const MemberView& view, Now now) const {
+    return {.kind = kind, .target = target, .run = run_, .stamp_ms = now.monotonic_ms, .view = view};
+}
+
 void FailureDetector::ping(MemberRecord& record, Now now) {
     record.pinged_ms = now.monotonic_ms;
-    MembershipMessage message;
-    message.kind = Kind::ping;
-    message.target = record.id();
-    message.run = run_;
-    message.stamp_ms = now.monotonic_ms;
-    message.view = view_of(record);
-    post_.send(record.id(), message);
+    post_.send(record.id(), probe(Kind::ping, record.id(), view_of(record), now));
 }
 
 /// A member that somebody accuses is told so: it can't refute what it doesn't know of.
@@ -135,13 +138,7 @@ void FailureDetector::ask_others(MemberRecord& record, Now now) {
         const auto found = std::find(relays.begin() + static_cast<ptrdiff_t>(i), relays.end(), likely);
         if (found != relays.end()) pick = static_cast<size_t>(found - relays.begin());
         std::swap(relays[i], relays[pick]);
-        MembershipMessage message;
-        message.kind = Kind::ask;
-        message.target = record.id();
-        message.run = run_;
-        message.stamp_ms = now.monotonic_ms;
-        message.view = view_of(record);
-        post_.send(relays[i], message);
+        post_.send(relays[i], probe(Kind::ask, record.id(), view_of(record), now));
         record.relays_asked = true;
     }
 }
@@ -200,15 +197,10 @@ void FailureDetector::on_ping(NodeId from, const MembershipMessage& ping) {
         table_.outbid(ping.view.incarnation);
         if (accused) health_.worse();
     }
-    MembershipMessage ack;
-    ack.kind = Kind::ack;
-    ack.target = self.id;
-    ack.run = ping.run;
-    ack.stamp_ms = ping.stamp_ms;
     const bool knows = ping.view.incarnation == self.incarnation && ping.view.version == self.version;
     std::vector<std::string> updates;
     if (!knows || table_.leaving()) table_.describe(self.id, updates);
-    post_.send(from, ack, updates);
+    post_.send(from, answer_to(ping, Kind::ack), updates);
 }
 
 bool FailureDetector::believable(const MembershipMessage& answer, Now now) const {
@@ -270,28 +262,17 @@ void FailureDetector::on_ask(NodeId from, const MembershipMessage& ask, Now now)
     MemberRecord* const target = table_.find(ask.target);
     if (target == nullptr || relays_.size() >= kMaxRelays) return;
     relays_.push_back({from, ask.target, ask.run, ask.stamp_ms, ask.view, now.monotonic_ms});
-    MembershipMessage message;
-    message.kind = Kind::ping;
-    message.target = ask.target;
-    message.run = run_;
-    message.stamp_ms = now.monotonic_ms;
-    message.view = ask.view;
-    post_.send(ask.target, message);
+    post_.send(ask.target, probe(Kind::ping, ask.target, ask.view, now));
 }
 
 void FailureDetector::relay_back(const MemberRecord& target, const MembershipMessage& ack) {
     std::erase_if(relays_, [&](const Relay& relay) {
         if (relay.target != target.id() || ack.stamp_ms < relay.began_ms) return false;
-        MembershipMessage message;
-        message.kind = Kind::relayed;
-        message.target = relay.target;
-        message.run = relay.run;
-        message.stamp_ms = relay.stamp_ms;
         const MemberFacts& facts = target.member.facts;
         std::vector<std::string> updates;
         if (relay.view.incarnation != facts.incarnation || relay.view.version != facts.version)
             updates.push_back(encode_update({MemberUpdate::Kind::facts, facts, 0}));
-        post_.send(relay.prober, message, updates);
+        post_.send(relay.prober, answer_to(relay, Kind::relayed), updates);
         return true;
     });
 }
@@ -299,12 +280,7 @@ void FailureDetector::relay_back(const MemberRecord& target, const MembershipMes
 void FailureDetector::expire_relays(Now now) {
     std::erase_if(relays_, [&](const Relay& relay) {
         if (now.monotonic_ms - relay.began_ms < settings_.probe_timeout_ms) return false;
-        MembershipMessage message;
-        message.kind = Kind::unanswered;
-        message.target = relay.target;
-        message.run = relay.run;
-        message.stamp_ms = relay.stamp_ms;
-        post_.send(relay.prober, message);
+        post_.send(relay.prober, answer_to(relay, Kind::unanswered));
         return true;
     });
 }
@@ -334,12 +310,7 @@ void FailureDetector::vote_against(MemberRecord& record, Now now) {
     record.voted_ms = now.monotonic_ms;
     // Of many voices a few are enough, and the rest needn't be carried around.
     if (record.votes.size() > kEnoughVotes) return;
-    MemberUpdate vote;
-    vote.kind = MemberUpdate::Kind::vote;
-    vote.facts.id = record.id();
-    vote.facts.incarnation = record.member.facts.incarnation;
-    vote.voter = table_.self().id;
-    post_.spread(vote);
+    post_.spread(MemberUpdate::about(record.member.facts, MemberUpdate::Kind::vote, table_.self().id));
 }
 
 /// How long a suspicion must stand; never, by a number that no clock reaches, while there's somebody to ask.
@@ -380,14 +351,9 @@ void FailureDetector::confirm_when_due(MemberRecord& record, Now now) {
     else if (!record.votes.empty())
         who = fmt::format("confirmed by {} and {} more", short_name(record.votes.front().voter),
                           record.votes.size() - 1);
-    MemberUpdate down;
-    down.kind = MemberUpdate::Kind::down;
-    down.facts.id = record.id();
-    down.facts.incarnation = record.member.facts.incarnation;
-    down.voter = table_.self().id;
     table_.change_liveness(record, Liveness::down, now,
                            fmt::format("unreachable for {} ms, {}", suspected_ms, who));
-    post_.spread(down);
+    post_.spread(MemberUpdate::about(record.member.facts, MemberUpdate::Kind::down, table_.self().id));
 }
 
 void FailureDetector::forget_timers(Now now) {

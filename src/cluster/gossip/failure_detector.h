@@ -76,6 +76,8 @@ class FailureDetector {
     MemberRecord* next_down();
     bool may_be_asked(const MemberRecord& record, Now now) const;
     MemberView view_of(const MemberRecord& record) const;
+    MembershipMessage probe(MembershipMessage::Kind kind, NodeId target, const MemberView& view,
+                            Now now) const;
 
     MemberTable& table_;
     MemberPost& post_;

@@ -14,7 +14,7 @@ std::string MemberPost::head(MembershipMessage& message) const {
     return encode_message(message);
 }
 
-void MemberPost::send(NodeId to, MembershipMessage& message, std::span<const std::string> updates) {
+void MemberPost::send(NodeId to, MembershipMessage message, std::span<const std::string> updates) {
     std::string payload = head(message);
     for (const std::string& update : updates) payload += update;
     queue_.fill(payload, std::min(payload.size() + kPiggyback, Membership::kMaxPayload),

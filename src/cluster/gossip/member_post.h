@@ -24,7 +24,7 @@ class MemberPost {
 
     void at(Membership::Now now) { now_ = now; }
     /// Fills in what the head says of this node. `updates`: encoded; they must fit.
-    void send(NodeId to, MembershipMessage& message, std::span<const std::string> updates = {});
+    void send(NodeId to, MembershipMessage message, std::span<const std::string> updates = {});
     /// In as many gossip messages as it takes.
     void send_pages(NodeId to, std::span<const std::string> updates);
     /// To everybody: at once while they are few, and by gossip.

@@ -238,17 +238,12 @@ std::vector<MembershipMessage::Known> MemberTable::digest() const {
 }
 
 void MemberTable::describe(NodeId id, std::vector<std::string>& updates) const {
-    const auto claim = [&](UpdateKind kind, uint64_t incarnation) {
-        MemberUpdate update;
-        update.kind = kind;
-        update.facts.id = id;
-        update.facts.incarnation = incarnation;
-        update.voter = self_.id;
-        updates.push_back(encode_update(update));
+    const auto claim = [&](UpdateKind kind, const MemberFacts& subject) {
+        updates.push_back(encode_update(MemberUpdate::about(subject, kind, self_.id)));
     };
     if (id == self_.id) {
         updates.push_back(encode_update({UpdateKind::facts, self_, 0}));
-        if (leaving_) claim(UpdateKind::left, self_.incarnation);
+        if (leaving_) claim(UpdateKind::left, self_);
         return;
     }
     const auto it = records_.find(id);
@@ -258,7 +253,7 @@ void MemberTable::describe(NodeId id, std::vector<std::string>& updates) const {
     constexpr UpdateKind kClaims[] = {UpdateKind::facts, UpdateKind::vote, UpdateKind::down,
                                       UpdateKind::left};
     if (member.liveness != Liveness::alive)
-        claim(kClaims[static_cast<size_t>(member.liveness)], member.facts.incarnation);
+        claim(kClaims[static_cast<size_t>(member.liveness)], member.facts);
 }
 
 bool MemberTable::take_self_changed() {

@@ -82,12 +82,7 @@ void Membership::Impl::observe(Now at) {
 void Membership::Impl::settle() {
     if (!started || !table.take_self_changed()) return;
     post.spread({MemberUpdate::Kind::facts, table.self(), 0});
-    if (!table.leaving()) return;
-    MemberUpdate left;
-    left.kind = MemberUpdate::Kind::left;
-    left.facts.id = table.self().id;
-    left.facts.incarnation = table.self().incarnation;
-    post.spread(left);
+    if (table.leaving()) post.spread(MemberUpdate::about(table.self(), MemberUpdate::Kind::left));
 }
 
 void Membership::Impl::merge(NodeId from, const std::vector<MemberUpdate>& updates) {
@@ -106,10 +101,7 @@ void Membership::Impl::merge(NodeId from, const std::vector<MemberUpdate>& updat
 }
 
 void Membership::Impl::send_digest(NodeId to) {
-    MembershipMessage message;
-    message.kind = Kind::digest;
-    message.digest = table.digest();
-    post.send(to, message);
+    post.send(to, {.kind = Kind::digest, .digest = table.digest()});
 }
 
 void Membership::Impl::compare_with_somebody() {
@@ -118,10 +110,7 @@ void Membership::Impl::compare_with_somebody() {
         if (!record.gone()) others.push_back(id);
     }
     if (others.empty()) return;
-    MembershipMessage message;
-    message.kind = Kind::summary;
-    message.hash = table.hash();
-    post.send(others[rng.below(others.size())], message);
+    post.send(others[rng.below(others.size())], {.kind = Kind::summary, .hash = table.hash()});
 }
 
 void Membership::Impl::answer_summary(NodeId from) {
@@ -129,8 +118,7 @@ void Membership::Impl::answer_summary(NodeId from) {
 }
 
 void Membership::Impl::answer_digest(NodeId from) {
-    MembershipMessage want;
-    want.kind = Kind::want;
+    MembershipMessage want{.kind = Kind::want};
     std::vector<std::string> updates;
     std::set<NodeId> named;
     for (const auto& [id, theirs] : in.digest) {
@@ -181,10 +169,7 @@ void Membership::Impl::follow_head(MemberRecord& sender) {
     if (std::pair(in.incarnation, in.version) <= std::pair(known.incarnation, known.version)) return;
     if (sender.wanted_ms != 0 && now.monotonic_ms - sender.wanted_ms < kGreetingMs) return;
     sender.wanted_ms = now.monotonic_ms;
-    MembershipMessage want;
-    want.kind = Kind::want;
-    want.wanted.push_back(known.id);
-    post.send(known.id, want);
+    post.send(known.id, {.kind = Kind::want, .wanted = {known.id}});
 }
 
 Membership::Membership(MemberFacts self, Settings settings, uint64_t seed)

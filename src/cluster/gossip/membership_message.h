@@ -40,6 +40,14 @@ struct MemberUpdate {
     Kind kind = Kind::facts;
     MemberFacts facts;  // of kind facts; else only id and incarnation
     NodeId voter = 0;
+
+    /// For the kinds other than `facts`. Only the subject's id and incarnation are taken.
+    static MemberUpdate about(const MemberFacts& subject, Kind kind, NodeId voter = 0) {
+        MemberUpdate update{kind, {}, voter};
+        update.facts.id = subject.id;
+        update.facts.incarnation = subject.incarnation;
+        return update;
+    }
 };
 
 struct MembershipMessage {
@@ -69,12 +77,12 @@ struct MembershipMessage {
     NodeId target = 0;
     uint32_t run = 0;      // which run of the prober; echoed
     int64_t stamp_ms = 0;  // the prober's monotonic clock; echoed
-    MemberView view;       // ping, ask: what the prober believes of the target
+    MemberView view = {};  // ping, ask: what the prober believes of the target
 
     uint64_t hash = 0;          // summary
-    std::vector<Known> digest;  // at most kMaxMembers + 1
-    std::vector<NodeId> wanted;
-    std::vector<MemberUpdate> updates;
+    std::vector<Known> digest = {};  // at most kMaxMembers + 1
+    std::vector<NodeId> wanted = {};
+    std::vector<MemberUpdate> updates = {};
 };
 
 /// Everything but `updates`, which the caller appends as bytes made by encode_update().
