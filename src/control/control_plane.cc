@@ -629,9 +629,7 @@ void ControlPlane::forget(NodeId id) {
 
 void ControlPlane::force_remove(NodeId id) {
     submit([this, id] {
-        RingStep step;
-        step.kind = RingStep::Kind::force_remove;
-        step.node = id;
+        const RingStep step{.kind = RingStep::Kind::force_remove, .node = id};
         if (auto forced = state_.keeper.agreement().force(step); !forced)
             return state_.keeper.note(forced.error().message);
         log_warning("Node {} was removed by force, at an operator's request", node_name(id));

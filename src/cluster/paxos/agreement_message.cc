@@ -28,10 +28,7 @@ void write_ballot(WireWriter& out, const Ballot& ballot) {
 }
 
 Ballot read_ballot(WireReader& in) {
-    Ballot ballot;
-    ballot.round = in.varint(kMaxBallotRound);
-    ballot.proposer = in.u64();
-    return ballot;
+    return {in.varint(kMaxBallotRound), in.u64()};
 }
 
 }  // namespace

@@ -28,10 +28,10 @@ struct AgreementMessage {
     enum class Kind : uint8_t { prepare = 1, promise, refuse, accept, accepted, announce, ask };
     Kind kind = Kind::ask;
     uint64_t cluster_id = 0;        // 0: the sender belongs to no ring yet (ask only)
-    RingPosition at;                // of announce: the announced ring's
-    Ballot ballot;                  // prepare to accepted: the proposal's
-    Ballot other;                   // promise: of what was accepted before; refuse: the promised one
-    std::optional<RingState> ring;  // promise: accepted before, if any; accept, announce: always
+    RingPosition at = {};           // of announce: the announced ring's
+    Ballot ballot = {};             // prepare to accepted: the proposal's
+    Ballot other = {};              // promise: of what was accepted before; refuse: the promised one
+    std::optional<RingState> ring = {};  // promise: accepted before, if any; accept, announce: always
     friend bool operator==(const AgreementMessage&, const AgreementMessage&) = default;
 };
 

@@ -72,12 +72,7 @@ Result<AgreementState> decode_agreement_state(std::string_view bytes) {
         in.fail();
     }
     const uint64_t left = in.varint(AgreementState::kMaxLeft);
-    for (uint64_t i = 0; i < left && in.ok(); ++i) {
-        LeftCluster entry;
-        entry.cluster_id = in.u64();
-        entry.epoch = in.u64();
-        state.left.push_back(entry);
-    }
+    for (uint64_t i = 0; i < left && in.ok(); ++i) state.left.push_back({in.u64(), in.u64()});
     if (!in.finished()) return damaged("its fields don't fit its length");
     if (!ring.empty()) {
         auto decoded = decode_ring(ring);

@@ -88,6 +88,9 @@ struct RingAgreement::Impl {
     void ask(NodeId to, int64_t now_ms);
 
     const RingState& ring() const { return acceptor.ring(); }
+    AgreementMessage message(AgreementMessage::Kind kind) const {
+        return {kind, ring().cluster_id, acceptor.position()};
+    }
     bool votes() const { return round ? round->is_voter(self) : is_voter(self); }
     bool is_voter(NodeId id) const;
     int64_t random_ms(int64_t below) {
@@ -242,10 +245,7 @@ int64_t RingAgreement::Impl::round_ms() const {
 }
 
 void RingAgreement::Impl::send_phase() {
-    AgreementMessage m;
-    m.kind = AgreementMessage::Kind::prepare;
-    m.cluster_id = ring().cluster_id;
-    m.at = acceptor.position();
+    AgreementMessage m = message(AgreementMessage::Kind::prepare);
     m.ballot = round->ballot();
     if (round->phase() == AgreementRound::Phase::accepting) {
         m.kind = AgreementMessage::Kind::accept;
@@ -375,11 +375,7 @@ void RingAgreement::Impl::on_ask(NodeId from, const AgreementMessage& m, int64_t
 }
 
 void RingAgreement::Impl::answer(NodeId to, const AgreementMessage& request, AgreementKind kind) {
-    AgreementMessage m;
-    m.kind = kind;
-    m.cluster_id = request.cluster_id;
-    m.at = request.at;
-    m.ballot = request.ballot;
+    AgreementMessage m{kind, request.cluster_id, request.at, request.ballot};
     if (kind == AgreementKind::refuse) m.other = acceptor.promised();
     if (kind == AgreementKind::promise && acceptor.accepted()) {
         m.other = acceptor.accepted()->ballot;
@@ -398,10 +394,7 @@ void RingAgreement::Impl::send(NodeId to, const AgreementMessage& m) {
 
 void RingAgreement::Impl::announce(NodeId to) {
     if (to == self) return;
-    AgreementMessage m;
-    m.kind = AgreementKind::announce;
-    m.cluster_id = ring().cluster_id;
-    m.at = acceptor.position();
+    AgreementMessage m = message(AgreementKind::announce);
     m.ring = ring();
     send(to, m);
 }
@@ -410,11 +403,7 @@ void RingAgreement::Impl::ask(NodeId to, int64_t now_ms) {
     auto [at, is_new] = asked_ms.try_emplace(to, now_ms);
     if (!is_new && now_ms - at->second < settings.round_timeout_ms) return;
     at->second = now_ms;
-    AgreementMessage m;
-    m.kind = AgreementKind::ask;
-    m.cluster_id = ring().cluster_id;
-    m.at = acceptor.position();
-    send(to, m);
+    send(to, message(AgreementKind::ask));
 }
 
 // ---- the public face

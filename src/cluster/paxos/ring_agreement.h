@@ -55,7 +55,7 @@ struct RingStep {
         set_colocation,  // lapses like a switch. Announced rules also end like one
     };
     Kind kind = Kind::join;
-    RingMember member;      // join, replace: who comes (vnodes, datacenter and rack filled in)
+    RingMember member = {};  // join, replace: who comes (vnodes, datacenter and rack filled in)
     NodeId node = 0;        // leave, force_remove, make_first: who; replace: the dead one;
                             // switch_to_one: the coordinator if it can be, or 0
     /// The epoch that is meant; in others the step lapses. For finish, abort, the steps of level_steps.h, and

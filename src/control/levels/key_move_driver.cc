@@ -12,9 +12,7 @@ std::optional<RingStep> KeyMoveDriver::on_tick(bool may_propose) {
     advance(*topology);
     if (!may_propose || ring.members.front().id != cluster_.self) return std::nullopt;
 
-    RingStep step;
-    step.kind = RingStep::Kind::set_colocation;
-    step.of_epoch = ring.epoch;
+    RingStep step{.kind = RingStep::Kind::set_colocation, .of_epoch = ring.epoch};
     if (const std::string failure = reports_.failure(ring); !failure.empty()) {
         log_warning("The change of the co-location rules is being undone: {}", failure);
         step.colocation = ring.colocation.reversed();

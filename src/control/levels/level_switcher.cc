@@ -28,10 +28,7 @@ std::unexpected<Error> undecided(const LevelChange& change) {
 }
 
 RingStep level_step(RingStep::Kind kind, const RingState& ring) {
-    RingStep step;
-    step.kind = kind;
-    step.of_epoch = ring.epoch;
-    return step;
+    return {.kind = kind, .of_epoch = ring.epoch};
 }
 
 uint16_t bus_version_for(LevelChange::Kind kind) {

@@ -189,8 +189,7 @@ void RingDriver::tend_move() {
     }
     if (!leads()) return;
     if (!ring.move) return promote_spare();
-    RingStep step;
-    step.of_epoch = ring.epoch;
+    RingStep step{.of_epoch = ring.epoch};
     const int64_t ms = state_.now_ms();
     const Member* subject = state_.membership.find(ring.move->subject);
     // One that was forgotten isn't listened to, whatever it does.
@@ -236,19 +235,14 @@ void RingDriver::poll_tombstones() {
     }
     log_warning("{}: removing it from the ring. It can come back with its own id in cluster-replace",
                 trouble);
-    RingStep step;
-    step.kind = RingStep::Kind::leave;
-    step.node = excess->absent;
-    step.of_epoch = state_.ring().epoch;
-    state_.keeper.propose(step);
+    state_.keeper.propose(
+        {.kind = RingStep::Kind::leave, .node = excess->absent, .of_epoch = state_.ring().epoch});
 }
 
 // ---- coordinators and spares
 
 void RingDriver::set_coordinators(Coordinators coordinators) {
-    RingStep step;
-    step.kind = RingStep::Kind::set_coordination;
-    step.coordinators = coordinators;
+    RingStep step{.kind = RingStep::Kind::set_coordination, .coordinators = coordinators};
     if (const Member* const old = state_.member_older_than(bus_since::kOneCoordinator);
         old != nullptr && coordinators == Coordinators::one) {
         return state_.keeper.note(fmt::format("node {} has to be upgraded before one node can coordinate",
@@ -264,10 +258,7 @@ void RingDriver::set_coordinators(Coordinators coordinators) {
 
 void RingDriver::make_primary(NodeId id) {
     log_notice("Manual failover to node {}", node_name(id));
-    RingStep step;
-    step.kind = RingStep::Kind::make_first;
-    step.node = id;
-    state_.keeper.propose(step);
+    state_.keeper.propose({.kind = RingStep::Kind::make_first, .node = id});
 }
 
 /// It waits until all members are linked, because only a link tells whether a member runs an older release.
@@ -293,8 +284,7 @@ void RingDriver::switch_if_wanted() {
         state_.member_older_than(bus_since::kSpares) != nullptr)
         return;
     log_notice("{} (cluster-coordinators auto)", reason);
-    RingStep step;
-    step.kind = RingStep::Kind::switch_to_one;
+    RingStep step{.kind = RingStep::Kind::switch_to_one};
     // The application that needs the switch is connected here. Sentinel clients know their primary already.
     if (state_.settings.sentinel_port == 0) step.node = cluster_.self;
     state_.keeper.propose(step);
@@ -316,9 +306,7 @@ const RingMember* RingDriver::find_spare(const std::function<bool(const RingMemb
 /// A spare takes this node's place unless all are down, so that no key has fewer copies meanwhile.
 RingStep RingDriver::drain_step() const {
     const RingState& ring = state_.ring();
-    RingStep step;
-    step.kind = RingStep::Kind::leave;
-    step.node = cluster_.self;
+    RingStep step{.kind = RingStep::Kind::leave, .node = cluster_.self};
     if (ring.is_spare(step.node)) return step;
     const std::string& datacenter = ring.member(step.node)->datacenter;
     if (const RingMember* const spare =
@@ -336,10 +324,7 @@ void RingDriver::promote_spare() {
         find_spare([&](const RingMember& member) { return !ring.takes_spares(member.datacenter); });
     if (spare == nullptr || !state_.is_alive(spare->id)) return;
     log_notice("Spare node {} is given a share of the keys", node_name(spare->id));
-    RingStep step;
-    step.kind = RingStep::Kind::join;
-    step.member = *spare;
-    state_.keeper.propose(step);
+    state_.keeper.propose({.kind = RingStep::Kind::join, .member = *spare});
 }
 
 // ---- linearizable keys
@@ -381,10 +366,7 @@ bool RingDriver::stop_stranded_move(const RingState& ring) {
     }
     state_.keeper.note_once("The move is aborted: " + obstacle);
     if (ring.move->adds_owner()) state_.links.send(ring.move->subject, ControlFrame::join_refusal, obstacle);
-    RingStep step;
-    step.kind = RingStep::Kind::abort;
-    step.of_epoch = ring.epoch;
-    state_.keeper.propose(step);
+    state_.keeper.propose({.kind = RingStep::Kind::abort, .of_epoch = ring.epoch});
     return true;
 }
 

@@ -206,12 +206,9 @@ void RingJoiner::on_request(NodeId from, std::string_view payload) {
         case RequestKind::join:
         case RequestKind::come_back:
         case RequestKind::replace: {
-            RingStep step;
             const bool replaces =
                 kind == static_cast<uint8_t>(RequestKind::replace) || state_.ring().member(node) != nullptr;
-            step.kind = replaces ? RingStep::Kind::replace : RingStep::Kind::join;
-            step.member = member;
-            step.node = node;
+            RingStep step{replaces ? RingStep::Kind::replace : RingStep::Kind::join, member, node};
             return on_join_request(std::move(step), terms,
                                    kind == static_cast<uint8_t>(RequestKind::come_back));
         }
