@@ -369,9 +369,7 @@ Result<void> Node::open() {
     if (auto users = open_users(core_->users, core_->config); !users) return users;
     warn_if_requirepass_is_replaced(core_->users, core_->config);
     if (auto functions = parts_->faces.functions().open(); !functions) return functions;
-    if (auto opened = open_cluster(); !opened) return opened;
-    parts_->faces.clients().attach(*core_->store, core_->cluster.get());
-    return {};
+    return open_cluster();
 }
 
 Result<void> Node::open_store() {

@@ -35,8 +35,7 @@ CpuFacts cpu_facts() {
 NodeFaces::NodeFaces(NodeCore& node, const StoreMaintenance& maintenance)
     : node_(node),
       maintenance_(maintenance),
-      clients_(node.clients, node.pause, node.migrating, node.followers, node.environment.clock,
-               node.workers_mutex, node.workers),
+      clients_(node),
       backups_(node),
       usage_(static_cast<unsigned>(node.config.live.io_threads.load()), cpu_facts) {}
 

@@ -8,7 +8,6 @@
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/key_waits.h"
-#include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 
 namespace torc {
@@ -45,25 +44,25 @@ UnblockResult unblock_client(const ClientCore& client, Unblock how) {
 
 UnblockResult ClientControl::unblock(uint64_t id, Unblock how) {
     UnblockResult result = UnblockResult::not_blocked;
-    registry_.visit(id, [&](const ClientCore& client) { result = unblock_client(client, how); });
+    node_.clients.visit(id, [&](const ClientCore& client) { result = unblock_client(client, how); });
     return result;
 }
 
 void ClientControl::pause(ClientState& asker, Clients::Pause what, int64_t until_ms) {
-    pause_.pause(until_ms, what == Clients::Pause::all, clock_.wall_ms());
-    ClientCore& client = registry_.core_of(asker);
-    std::lock_guard guard(workers_mutex_);
-    auto remaining = std::make_shared<std::atomic<size_t>>(workers_.size());
+    node_.pause.pause(until_ms, what == Clients::Pause::all, node_.environment.clock.wall_ms());
+    ClientCore& client = node_.clients.core_of(asker);
+    std::lock_guard guard(node_.workers_mutex);
+    auto remaining = std::make_shared<std::atomic<size_t>>(node_.workers.size());
     client.hold = remaining;
-    for (WorkerCore* worker : workers_) confirm_pause(*worker, remaining, client.handle);
+    for (WorkerCore* worker : node_.workers) confirm_pause(*worker, remaining, client.handle);
 }
 
 void ClientControl::unpause() {
-    pause_.unpause();
+    node_.pause.unpause();
 }
 
 bool ClientControl::run_on_peers(const ClientState& state, Args words, std::string_view reply) {
-    ClientCore& client = registry_.core_of(state);
+    ClientCore& client = node_.clients.core_of(state);
     return client.worker.coordinator != nullptr && client.feeder == nullptr &&
            client.worker.coordinator->run_on_peers(client, words, std::string(reply));
 }
@@ -72,7 +71,7 @@ std::optional<size_t> ClientControl::publish_after_commit(const ClientState& cli
                                                           std::string_view channel, std::string_view text) {
     // Beyond this, a script's messages overtake its events rather than take more memory.
     constexpr size_t kMaxHeldBytes = size_t{64} << 20;
-    WorkerCore& worker = registry_.core_of(client).worker;
+    WorkerCore& worker = node_.clients.core_of(client).worker;
     RunningCommand& run = worker.run;
     const bool may_be_undone =
         run.is_linearizable || worker.workspace_run != nullptr || worker.savepoint.is_open();
@@ -82,7 +81,7 @@ std::optional<size_t> ClientControl::publish_after_commit(const ClientState& cli
     }
     for (const CommandEvents::Message& earlier : run.news.messages) {
         worker.node.channels.publish(earlier.kind, earlier.channel, earlier.text);
-        if (cluster_ != nullptr)
+        if (node_.cluster != nullptr)
             worker.node.view->cluster()->publish(earlier.kind, earlier.channel, earlier.text);
     }
     run.news.drop_messages();
@@ -90,19 +89,20 @@ std::optional<size_t> ClientControl::publish_after_commit(const ClientState& cli
 }
 
 int64_t ClientControl::writes_replicated(const ClientState& client) const {
-    if (cluster_ == nullptr) return followers_.count_at(registry_.core_of(client).change_end);
-    const auto& writes = registry_.core_of(client).cluster.writes;
+    if (node_.cluster == nullptr) return node_.followers.count_at(node_.clients.core_of(client).change_end);
+    const auto& writes = node_.clients.core_of(client).cluster.writes;
     return writes == nullptr ? live_replicas() : writes->least();
 }
 
 int64_t ClientControl::replicas_synced(const ClientState& client) const {
-    if (cluster_ == nullptr) return followers_.count_synced_at(registry_.core_of(client).change_end);
-    const auto& writes = registry_.core_of(client).cluster.writes;
+    if (node_.cluster == nullptr)
+        return node_.followers.count_synced_at(node_.clients.core_of(client).change_end);
+    const auto& writes = node_.clients.core_of(client).cluster.writes;
     return writes == nullptr ? live_replicas() : writes->least_synced();
 }
 
 int64_t ClientControl::live_replicas() const {
-    const std::shared_ptr<const Topology> topology = cluster_->topology();
+    const std::shared_ptr<const Topology> topology = node_.cluster->topology();
     const auto owners = static_cast<int64_t>(topology->ring->owners(0).size());
     const auto live = std::ranges::count_if(topology->peers, [&](const Peer& peer) {
         return peer.usable() && topology->ring->is_member(peer.id);
@@ -111,7 +111,7 @@ int64_t ClientControl::live_replicas() const {
 }
 
 bool ClientControl::writes_synced(const ClientState& client) const {
-    return store_->is_durable(client.last_write_lsn);
+    return node_.store->is_durable(client.last_write_lsn);
 }
 
 }  // namespace torc
