@@ -105,9 +105,8 @@ std::string unequal_shards(SimCluster& cluster, Copies copies) {
         const auto shard = static_cast<ShardId>(s);
         bool first = true;
         uint64_t root = 0;
-        for (unsigned i = 0; i < cluster.size(); ++i) {
+        for (const unsigned i : running_machines(cluster)) {
             SimMachine& machine = cluster.machine(i);
-            if (machine.process == nullptr || machine.gone) continue;
             ClusterCore& core = machine.process->cluster();
             if (core.topology()->ring->rank(machine.id, shard) >= copies) continue;
             const uint64_t here = core.forest_of(copies).root(shard);

@@ -5,6 +5,7 @@
 #include "consensus/group_table.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/linearizable/groups/group_members.h"
+#include "sim/cluster_probes.h"
 
 namespace torc {
 namespace {
@@ -22,13 +23,12 @@ std::string_view group_problem(const GroupStatus& status) {
 }  // namespace
 
 std::string unhealthy_group(SimCluster& cluster, const RingState& ring) {
+    const std::vector<unsigned> machines = running_machines(cluster);
     for (GroupId id = 0; id < kGroups; ++id) {
         if (!is_in_use(ring, id)) continue;
         unsigned leaders = 0;
-        for (unsigned i = 0; i < cluster.size(); ++i) {
-            const SimMachine& machine = cluster.machine(i);
-            if (machine.process == nullptr || machine.gone) continue;
-            SharedGroup* const group = machine.process->cluster().groups->find(id);
+        for (const unsigned i : machines) {
+            SharedGroup* const group = cluster.machine(i).process->cluster().groups->find(id);
             const std::string_view problem =
                 group == nullptr ? "has no state" : group_problem(group->lock()->status());
             if (!problem.empty()) return fmt::format("in group {}, machine {} {}", id, i, problem);

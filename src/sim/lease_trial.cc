@@ -54,11 +54,7 @@ class LeaseTrial {
     };
 
     bool form() {
-        for (unsigned i = 0, machines = rng_.one_in(3) ? 5 : 3; i < machines; ++i) {
-            SimMachine& machine = cluster_.machine(cluster_.add_machine());
-            if (i != 0) machine.seeds = {fmt::format("{}:{}", SimNet::host_of(0), SimNet::kBusPort)};
-            if (!cluster_.start(i)) break;
-        }
+        (void)cluster_.start_first(rng_.one_in(3) ? 5 : 3);
         for (int n = 0; n < 1200 && !cluster_.is_quiet(); ++n) cluster_.run_for(100 * kMs);
         if (!cluster_.is_quiet()) report_.wrong.emplace_back("the cluster didn't form");
         for (unsigned i = 0; i < cluster_.size(); ++i)

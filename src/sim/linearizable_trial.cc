@@ -228,14 +228,9 @@ class LinearizableTrial {
     }
 
     bool form() {
-        for (unsigned i = 0; i < setup_.machines; ++i) {
-            cluster_.add_machine();
-            if (i != 0)
-                cluster_.machine(i).seeds = {fmt::format("{}:{}", SimNet::host_of(0), SimNet::kBusPort)};
-            if (const auto started = cluster_.start(i); !started) {
-                wrong_.push_back(started.error().message);
-                return false;
-            }
+        if (const auto started = cluster_.start_first(setup_.machines); !started) {
+            wrong_.push_back(started.error().message);
+            return false;
         }
         if (!wait_for("the cluster has not formed", [this] { return unrest(); })) return false;
         cluster_.say("the cluster is up");

@@ -8,6 +8,7 @@
 
 #include "engine/format/pages.h"
 #include "node/local/core/node_core.h"
+#include "sim/cluster_probes.h"
 #include "sim/key_label.h"
 #include "sim/mixed_commands.h"
 #include "sim/workload.h"
@@ -38,13 +39,6 @@ std::string flat(const ReplyTree& reply) {
     std::string text = reply.text;
     for (const ReplyTree& item : reply.items) text += " " + flat(item);
     return text;
-}
-
-std::vector<unsigned> running(SimCluster& cluster) {
-    std::vector<unsigned> machines;
-    for (unsigned i = 0; i < cluster.size(); ++i)
-        if (cluster.machine(i).process != nullptr && !cluster.machine(i).gone) machines.push_back(i);
-    return machines;
 }
 
 /// Describes one machine's copy of a key.
@@ -98,7 +92,7 @@ class CopyOnMachine {
 /// Returns "" when all copies are right.
 std::string fault_of(SimCluster& cluster, const std::string& key) {
     std::vector<std::string> first;
-    for (const unsigned machine : running(cluster)) {
+    for (const unsigned machine : running_machines(cluster)) {
         const CopyOnMachine copy(cluster, machine, key);
         if (!copy.fault.empty()) return fmt::format("{} at machine {}: {}", key, machine, copy.fault);
         if (first.empty()) first = copy.lines;
@@ -134,14 +128,14 @@ std::vector<std::string> check_that_pages_go(SimCluster& cluster, std::vector<st
     for (auto& [db, words] : by_db) {
         words.insert(words.begin(), "DEL");
         ReplyTree reply;
-        if (!Workload::ask(cluster, running(cluster).front(), words, reply) || reply.kind != ':')
+        if (!Workload::ask(cluster, running_machines(cluster).front(), words, reply) || reply.kind != ':')
             return {"the collections can't be deleted: " + reply.text};
     }
     std::vector<std::string> wrong;
     for (int looks = 0; looks == 0 || (!wrong.empty() && looks < 10 * kMostSeconds); ++looks) {
         cluster.run_for(kOneSecondUs / 10);
         wrong.clear();
-        for (const unsigned at : running(cluster)) {
+        for (const unsigned at : running_machines(cluster)) {
             const SimMachine& machine = cluster.machine(at);
             const uint64_t pages = machine.process->node().core().store->db_size(pages_of(0));
             if (pages != 0 && !machine.has_flipped_bit)

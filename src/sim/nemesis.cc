@@ -8,17 +8,13 @@
 #include "keyspace/cluster_state/reaping_rounds.h"
 #include "node/leaderless/cleanup/former_self.h"
 #include "node/local/core/node_core.h"
-#include "node/local/core/node_core.h"
+#include "sim/cluster_probes.h"
 #include "sim/sim_units.h"
 
 namespace torc {
 namespace {
 
 constexpr int64_t kDiskDelayUs = 100;
-
-std::string seed_of(unsigned machine) {
-    return SimNet::host_of(machine) + ":" + std::to_string(SimNet::kBusPort);
-}
 
 constexpr int64_t kPauseLimitUs = PauseWatch::kLimitNs / 1000;  // invariant 3
 
@@ -103,9 +99,8 @@ void Nemesis::lasting(int64_t least_us, int64_t most_us, std::function<void()> e
 }
 
 bool Nemesis::pick_running(unsigned& machine) {
-    std::vector<unsigned> running;
-    for (unsigned i = 0; i < cluster_.size(); ++i)
-        if (cluster_.machine(i).serves() && !cluster_.machine(i).gone) running.push_back(i);
+    std::vector<unsigned> running = running_machines(cluster_);
+    std::erase_if(running, [this](unsigned at) { return cluster_.machine(at).frozen; });
     if (running.empty()) return false;
     machine = running[rng_.below(running.size())];
     return true;
@@ -114,9 +109,8 @@ bool Nemesis::pick_running(unsigned& machine) {
 /// Machines of the ring, as one that is in it has it.
 std::vector<unsigned> Nemesis::members() const {
     std::vector<unsigned> found;
-    for (unsigned i = 0; i < cluster_.size(); ++i) {
+    for (const unsigned i : running_machines(cluster_)) {
         SimMachine& machine = cluster_.machine(i);
-        if (machine.gone || machine.process == nullptr) continue;
         if (machine.process->cluster().topology()->ring->state().member(machine.id) != nullptr)
             found.push_back(i);
     }
@@ -130,51 +124,27 @@ void Nemesis::restart(unsigned machine) {
     (void)cluster_.start(machine);
 }
 
+void Nemesis::strike_one_of(std::initializer_list<WeightedFault> faults) {
+    std::vector<void (Nemesis::*)()> lots;
+    for (const WeightedFault& fault : faults) lots.insert(lots.end(), fault.weight, fault.strike);
+    (this->*lots[rng_.below(lots.size())])();
+}
+
 void Nemesis::begin_fault() {
     if (options_.stalls && rng_.one_in(2)) return clog();
-    switch (rng_.below(26)) {
-        case 0:
-        case 1:
-        case 2:
-        case 3:
-            return crash();
-        case 4:
-        case 5:
-            return lose_power();
-        case 6:
-        case 7:
-        case 8:
-            return freeze();
-        case 9:
-        case 10:
-        case 11:
-        case 12:
-        case 13:
-            return partition();
-        case 14:
-            return slow_disk();
-        case 15:
-            return jump_clock();
-        case 16:
-            return lossy();
-        case 17:
-            return clog();
-        case 18:
-        case 19:
-            return join();
-        case 20:
-        case 21:
-            return drain();
-        case 22:
-        case 23:
-            return replace();
-        case 24:
-            return copy_directory();
-        case 25:
-            return restore_directory();
-        default:
-            return;
-    }
+    strike_one_of({{4, &Nemesis::crash},
+                   {2, &Nemesis::lose_power},
+                   {3, &Nemesis::freeze},
+                   {5, &Nemesis::partition},
+                   {1, &Nemesis::slow_disk},
+                   {1, &Nemesis::jump_clock},
+                   {1, &Nemesis::lossy},
+                   {1, &Nemesis::clog},
+                   {2, &Nemesis::join},
+                   {2, &Nemesis::drain},
+                   {2, &Nemesis::replace},
+                   {1, &Nemesis::copy_directory},
+                   {1, &Nemesis::restore_directory}});
 }
 
 /// Restarts of one node after the other, with nothing else wrong: every write is held by a majority of its
@@ -185,10 +155,7 @@ void Nemesis::only_death() {
     next_us_ = cluster_.events.now_us() + between_us(50 * kMs, kSecond);
     const bool power = options_.always_sync && rng_.one_in(3);
     count(power ? FaultClass::power_loss : FaultClass::crash);
-    if (power)
-        cluster_.power_loss(at);
-    else
-        cluster_.crash(at);
+    cluster_.kill(at, power);
     lasting(50 * kMs, rng_.one_in(3) ? 6 * kSecond : kSecond, [this, at] { restart(at); });
 }
 
@@ -369,7 +336,7 @@ void Nemesis::join() {
     if (is_leaving(seed) && is_leaving(second))
         for (const unsigned other : members())
             if (!is_leaving(other)) second = other;
-    cluster_.machine(at).seeds = {seed_of(seed), seed_of(second)};
+    cluster_.machine(at).seeds = {SimNet::seed_of(seed), SimNet::seed_of(second)};
     restart(at);
     calm_ = 0;
 }
@@ -480,7 +447,8 @@ void Nemesis::replace(unsigned old, const std::vector<unsigned>& ring) {
     const unsigned at = cluster_.add_machine();
     const unsigned seed = ring[0] == old ? ring[1] : ring[0];
     cluster_.say(fmt::format("machine {} replaces it", at));
-    cluster_.machine(at).seeds = {seed_of(seed), seed_of(ring.back() == old ? seed : ring.back())};
+    cluster_.machine(at).seeds = {SimNet::seed_of(seed),
+                                  SimNet::seed_of(ring.back() == old ? seed : ring.back())};
     cluster_.machine(at).replaces = node_name(dead.id);
     cluster_.machine(at).datacenter = dead.datacenter;
     forgotten_.emplace_back(dead.id, at);
@@ -496,7 +464,7 @@ Result<void> copy_files(Disk& disk, const std::string& from, const std::string& 
     for (const std::string& name : *names) {
         auto bytes = read_file(disk, from + "/" + name);
         if (!bytes) {
-            if (auto inner = copy_files(disk, from + "/" + name, to + "/" + name); !inner) continue;
+            (void)copy_files(disk, from + "/" + name, to + "/" + name);
             continue;
         }
         if (auto written = replace_file(disk, to + "/" + name, *bytes); !written) return written;
@@ -540,37 +508,21 @@ void Nemesis::step_more() {
     if (next_more_us_ == 0) next_more_us_ = now + between_us(kSecond, 3 * kSecond);
     if (options_.only_deaths || now < next_more_us_) return;
     next_more_us_ = now + between_us(500 * kMs, 5 * kSecond) / options_.pace;
-    switch (rng_.below(12)) {
-        case 0:
-        case 1:
-            return lose_power_of_many();
-        case 2:
-        case 3:
-            return short_pauses();
-        case 4:
-            return failing_disk();
-        case 5:
-            return unreadable_disk();
-        case 6:
-            return full_disk();
-        case 7:
-            return torn_write();
-        case 8:
-            return flip_bit();
-        case 9:
-        case 10:
-            return planned_stop();
-        default:
-            return options_.datacenters == 1 ? partition() : cut_between_datacenters();
-    }
+    strike_one_of({{2, &Nemesis::lose_power_of_many},
+                   {2, &Nemesis::short_pauses},
+                   {1, &Nemesis::failing_disk},
+                   {1, &Nemesis::unreadable_disk},
+                   {1, &Nemesis::full_disk},
+                   {1, &Nemesis::torn_write},
+                   {1, &Nemesis::flip_bit},
+                   {2, &Nemesis::planned_stop},
+                   {1, options_.datacenters == 1 ? &Nemesis::partition : &Nemesis::cut_between_datacenters}});
 }
 
 /// A majority at least, at the same moment: what was acknowledged is on their disks.
 void Nemesis::lose_power_of_many() {
     if (!options_.always_sync) return;
-    std::vector<unsigned> running;
-    for (unsigned i = 0; i < cluster_.size(); ++i)
-        if (cluster_.machine(i).process != nullptr && !cluster_.machine(i).gone) running.push_back(i);
+    std::vector<unsigned> running = running_machines(cluster_);
     size_t spared = running.empty() ? 0 : rng_.below((running.size() + 1) / 2);
     for (; spared > 0; --spared)
         running.erase(running.begin() + static_cast<long>(rng_.below(running.size())));
@@ -609,9 +561,7 @@ void Nemesis::planned_stop() {
 }
 
 void Nemesis::end_disk_fault(unsigned machine) {
-    SimDisk& disk = *cluster_.machine(machine).disk;
-    disk.clear_faults();
-    disk.set_capacity(UINT64_MAX);
+    cluster_.machine(machine).disk->clear_faults();
     disk_fails_ = false;
     cluster_.say(fmt::format("machine {}: its disk works again", machine));
     // With such a disk it may have refused to start, or to load: a real process ends then.
@@ -669,10 +619,7 @@ void Nemesis::torn_write() {
     const bool power = options_.always_sync && rng_.one_in(2);
     lasting(10 * kMs, 300 * kMs, [this, at, power] {
         disk_fails_ = false;
-        if (power)
-            cluster_.power_loss(at);
-        else
-            cluster_.crash(at);
+        cluster_.kill(at, power);
         lasting(50 * kMs, 2 * kSecond, [this, at] { restart(at); });
     });
 }
@@ -748,7 +695,6 @@ void Nemesis::hand_disk_on(unsigned machine) {
     std::swap(heir.disk, cluster_.machine(machine).disk);
     heir.data = cluster_.machine(machine).data;
     heir.disk->clear_faults();
-    heir.disk->set_capacity(UINT64_MAX);
 }
 
 /// The peers still know the node, so it learns that it has left the ring, and offers them its data.

@@ -62,8 +62,13 @@ class Nemesis {
         int64_t until_us = 0;
         std::function<void()> end;
     };
+    struct WeightedFault {
+        size_t weight;
+        void (Nemesis::*strike)();
+    };
     using Links = std::vector<std::pair<unsigned, unsigned>>;  // from, to
     using Values = std::multiset<int64_t>;                     // of a kind of fault, at the same time
+    void strike_one_of(std::initializer_list<WeightedFault> faults);
     void begin_fault();
     void lasting(int64_t least_us, int64_t most_us, std::function<void()> end);
     void only_death();

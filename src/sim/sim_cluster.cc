@@ -144,6 +144,15 @@ Result<void> SimCluster::start(unsigned index) {
     return {};
 }
 
+Result<void> SimCluster::start_first(unsigned count) {
+    for (unsigned i = 0; i < count; ++i) {
+        add_machine();
+        if (i != 0) machine(i).seeds = {SimNet::seed_of(0)};
+        if (auto started = start(i); !started) return started;
+    }
+    return {};
+}
+
 void SimCluster::stop(unsigned index) {
     SimProcess& process = *machines_[index]->process;
     say(fmt::format("machine {} gets SIGTERM", index));
@@ -154,26 +163,19 @@ void SimCluster::stop(unsigned index) {
     });
 }
 
-void SimCluster::crash(unsigned index) {
+void SimCluster::kill(unsigned index, bool loses_power) {
     SimMachine& machine = *machines_[index];
     machine.postponed.clear();
     machine.frozen = false;
     if (machine.process == nullptr) return;
-    say(fmt::format("machine {}: the process dies", index));
-    if (net.watcher != nullptr) net.watcher->on_death(index, false);
-    machine.disk->crash();
-    machine.process = nullptr;
-}
-
-void SimCluster::power_loss(unsigned index) {
-    SimMachine& machine = *machines_[index];
-    machine.postponed.clear();
-    machine.frozen = false;
-    if (machine.process == nullptr) return;
-    say(fmt::format("machine {} loses its power", index));
-    if (net.watcher != nullptr) net.watcher->on_death(index, true);
-    machine.disk->power_loss(rng.next());
-    machine.process->set_silent_death();
+    say(fmt::format("machine {}{}", index, loses_power ? " loses its power" : ": the process dies"));
+    if (net.watcher != nullptr) net.watcher->on_death(index, loses_power);
+    if (loses_power) {
+        machine.disk->power_loss(rng.next());
+        machine.process->set_silent_death();
+    } else {
+        machine.disk->crash();
+    }
     machine.process = nullptr;
 }
 

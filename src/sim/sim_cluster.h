@@ -80,12 +80,15 @@ class SimCluster {
     size_t size() const { return machines_.size(); }
     SimMachine& machine(unsigned index) { return *machines_[index]; }
     Result<void> start(unsigned index);
+    /// Adds and starts the first machines, up to one that fails. The first is the seed of the others.
+    Result<void> start_first(unsigned count);
     /// A planned stop. The process ends by itself, when it has handed its shards over.
     void stop(unsigned index);
 
     // ---- faults
-    void crash(unsigned index);
-    void power_loss(unsigned index);
+    void kill(unsigned index, bool loses_power);
+    void crash(unsigned index) { kill(index, false); }
+    void power_loss(unsigned index) { kill(index, true); }
     void freeze(unsigned index);
     /// `unnoticed`: its monotonic clock stood still with it, as in a guest that its hypervisor paused.
     void thaw(unsigned index, bool unnoticed = false);

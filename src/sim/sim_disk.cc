@@ -386,14 +386,10 @@ void SimDisk::lose_files(const NodePtr& directory, Rng& rng, std::set<const Node
 
 // ---- faults
 
-void SimDisk::note(const std::string& line) {
-    operation_log_.push_back(line);
-}
-
 Result<void> SimDisk::strike(Fault& fault, uint64_t number, const std::string& what,
                              const std::string& path) {
     if (fault.at == 0 || number < fault.at || (number > fault.at && !fault.sticky)) return {};
-    note("failed: " + what);
+    operation_log_.push_back("failed: " + what);
     const char* text = fault.kind == ErrorKind::no_space ? "no space left on device" : "input/output error";
     return fail(fault.kind, fmt::format("{}: {}", path, text));
 }
@@ -405,7 +401,7 @@ Result<void> SimDisk::begin_operation(const std::string& what, const std::string
         return fail(ErrorKind::io, path + ": the process is dead");
     }
     if (auto struck = strike(fault_, operations_, what, path); !struck) return struck;
-    note(what);
+    operation_log_.push_back(what);
     return {};
 }
 

@@ -119,7 +119,6 @@ class SimDisk final : public Disk {
     uint64_t used_bytes_locked() const;
     uint64_t used(const NodePtr& directory, std::set<const Node*>& counted) const;
     void rise();
-    void note(const std::string& line);
 
     mutable std::mutex mutex_;
     NodePtr root_;

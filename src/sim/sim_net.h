@@ -49,6 +49,7 @@ class SimNet {
     SimNet(SimEvents& events, uint64_t seed) : events_(events), rng_(seed) {}
 
     static std::string host_of(unsigned machine) { return "10.0.0." + std::to_string(machine + 1); }
+    static std::string seed_of(unsigned machine) { return host_of(machine) + ":" + std::to_string(kBusPort); }
 
     /// Null: nothing listens there.
     void set_station(unsigned machine, SimStation* station);

@@ -47,10 +47,7 @@ void SingleFaults::begin(FaultClass fault, Strike strike, int64_t max_us, std::f
 }
 
 void SingleFaults::kill(unsigned machine, bool loses_power) {
-    if (loses_power)
-        cluster_.power_loss(machine);
-    else
-        cluster_.crash(machine);
+    cluster_.kill(machine, loses_power);
     begin(loses_power ? FaultClass::power_loss : FaultClass::crash, {machine, loses_power},
           loses_power ? 4 * kSecond : 2 * kSecond, [this, machine] { (void)cluster_.start(machine); });
     // A leader that returned before the others had missed it would lead again, without its receipts.

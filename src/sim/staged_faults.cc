@@ -144,10 +144,7 @@ void StagedFaults::isolate(unsigned machine) {
 
 void StagedFaults::kill(unsigned machine, bool loses_power) {
     count(loses_power ? FaultClass::power_loss : FaultClass::crash);
-    if (loses_power)
-        cluster_.power_loss(machine);
-    else
-        cluster_.crash(machine);
+    cluster_.kill(machine, loses_power);
 }
 
 void StagedFaults::restart(unsigned machine) {

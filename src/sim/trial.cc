@@ -208,12 +208,7 @@ class Trial {
     bool form() {
         const unsigned drawn = 3 + (options_.faults && !only_deaths_ ? static_cast<unsigned>(rng_.below(3)) : 0);
         const unsigned machines = options_.nodes != 0 ? options_.nodes : drawn;
-        for (unsigned i = 0; i < machines; ++i) {
-            const unsigned at = cluster_.add_machine();
-            if (i != 0)
-                cluster_.machine(at).seeds = {SimNet::host_of(0) + ":" + std::to_string(SimNet::kBusPort)};
-            if (auto started = cluster_.start(at); !started) return wrong(started.error().message);
-        }
+        if (auto started = cluster_.start_first(machines); !started) return wrong(started.error().message);
         if (!wait_for_quiet(kFormUs, "forming")) return false;
         cluster_.say("the cluster is up");
         return true;

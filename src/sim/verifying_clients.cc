@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/cluster_probes.h"
+
 namespace torc {
 namespace {
 
@@ -74,12 +76,9 @@ void VerifyingClients::send_next(Caller& caller) {
 
 void VerifyingClients::connect(Caller& caller) {
     disconnect(caller, kConnectionLost);
-    std::vector<unsigned> choices;
-    for (unsigned i = 0; i < cluster_.size(); ++i) {
-        const SimMachine& machine = cluster_.machine(i);
-        if (machine.process != nullptr && !machine.gone && (!machine.frozen || caller.is_impatient()))
-            choices.push_back(i);
-    }
+    std::vector<unsigned> choices = running_machines(cluster_);
+    if (!caller.is_impatient())
+        std::erase_if(choices, [this](unsigned at) { return cluster_.machine(at).frozen; });
     if (choices.empty()) return;
     const unsigned machine = choices[rng_.below(choices.size())];
     caller.pipelines_left = caller.only_reads() ? 1 + rng_.below(3) : 10 + rng_.below(60);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "resp/command_text.h"
+#include "sim/cluster_probes.h"
 #include "sim/key_label.h"
 #include "sim/mixed_commands.h"
 
@@ -69,9 +70,7 @@ void Workload::start() {
 }
 
 bool Workload::idle() const {
-    for (const auto& caller : callers_)
-        if (caller->waiting) return false;
-    return true;
+    return std::ranges::none_of(callers_, &Caller::waiting);
 }
 
 std::vector<std::string> Workload::keys() const {
@@ -94,9 +93,7 @@ std::string Workload::fresh_value() {
 }
 
 bool Workload::pick_machine(Rng& rng, unsigned& machine) {
-    std::vector<unsigned> running;
-    for (unsigned i = 0; i < cluster_.size(); ++i)
-        if (cluster_.machine(i).process != nullptr && !cluster_.machine(i).gone) running.push_back(i);
+    const std::vector<unsigned> running = running_machines(cluster_);
     if (running.empty()) return false;
     machine = running[rng.below(running.size())];
     return true;
