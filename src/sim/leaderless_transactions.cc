@@ -107,7 +107,7 @@ std::string lost_elements(Operations operations, const verify::Numbers& elements
 }  // namespace
 
 verify::KeyRotation::Options for_leaderless_keys(verify::KeyRotation::Options options) {
-    options.models = {&verify::accounts_model(), &verify::lists_model()};
+    options.models = {&verify::kAccountsModel, &verify::kListsModel};
     // MSET is split among the nodes, and both overwrite the evidence of earlier transactions.
     options.skipped_kinds = {"set-two", "rename"};
     options.rest_us = SimPeriod::kForever / 2;
@@ -145,7 +145,7 @@ std::string lost_transaction(const verify::KeyHistory& history, int64_t healed_u
                is_applied(operation);
     });
     if (read == operations.end()) return "";
-    const auto check = &history.model() == &verify::accounts_model() ? wrong_balance : lost_elements;
+    const auto check = &history.model() == &verify::kAccountsModel ? wrong_balance : lost_elements;
     const std::string why = check(Operations(operations.begin(), read), read->result.reply);
     return why.empty() ? why : fmt::format("{}: {}", history.name(), why);
 }

@@ -85,13 +85,12 @@ constexpr RequestKind kKinds[] = {
     {"delete", 0, "DEL $keys", delete_all},
 };
 
-constexpr DataModel kModel{.name = "accounts", .kinds = kKinds, .keys = kAccounts, .places = kAccounts};
-
 }  // namespace accounts_model_cc
 }  // namespace
 
-const DataModel& accounts_model() {
-    return accounts_model_cc::kModel;
-}
+constexpr DataModel kAccountsModel{.name = "accounts",
+                                   .kinds = accounts_model_cc::kKinds,
+                                   .keys = accounts_model_cc::kAccounts,
+                                   .places = accounts_model_cc::kAccounts};
 
 }  // namespace torc::verify

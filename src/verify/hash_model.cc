@@ -67,14 +67,11 @@ constexpr RequestKind kKinds[] = {
     {"delete", 0, "DEL $key", delete_only_key},
 };
 
-/// The values are longer than the default hash-max-listpack-value.
-constexpr DataModel kModel{.name = "hash", .kinds = kKinds, .places = 5, .value_bytes = 70};
-
 }  // namespace hash_model_cc
 }  // namespace
 
-const DataModel& hash_model() {
-    return hash_model_cc::kModel;
-}
+/// The values are longer than the default hash-max-listpack-value.
+constexpr DataModel kHashModel{
+    .name = "hash", .kinds = hash_model_cc::kKinds, .places = 5, .value_bytes = 70};
 
 }  // namespace torc::verify

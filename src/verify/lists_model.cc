@@ -110,13 +110,12 @@ constexpr RequestKind kKinds[] = {
     {"delete", 0, "DEL $keys", delete_all},
 };
 
-constexpr DataModel kModel{.name = "lists", .kinds = kKinds, .keys = kLists, .places = kLists};
-
 }  // namespace lists_model_cc
 }  // namespace
 
-const DataModel& lists_model() {
-    return lists_model_cc::kModel;
-}
+constexpr DataModel kListsModel{.name = "lists",
+                                .kinds = lists_model_cc::kKinds,
+                                .keys = lists_model_cc::kLists,
+                                .places = lists_model_cc::kLists};
 
 }  // namespace torc::verify

@@ -10,9 +10,9 @@ const RequestKind* DataModel::find(std::string_view kind) const {
 }
 
 std::span<const DataModel* const> all_models() {
-    static const std::array kModels = {&register_model(), &lock_model(),       &counter_model(),
-                                       &queue_model(),    &long_queue_model(), &hash_model(),
-                                       &stream_model(),   &accounts_model(),   &lists_model()};
+    static const std::array kModels = {&kRegisterModel, &kLockModel,      &kCounterModel,
+                                       &kQueueModel,    &kLongQueueModel, &kHashModel,
+                                       &kStreamModel,   &kAccountsModel,  &kListsModel};
     return kModels;
 }
 

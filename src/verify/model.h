@@ -69,15 +69,15 @@ struct DataModel {
     const RequestKind* find(std::string_view kind) const;
 };
 
-const DataModel& register_model();
-const DataModel& lock_model();
-const DataModel& counter_model();
-const DataModel& queue_model();
-const DataModel& long_queue_model();
-const DataModel& hash_model();
-const DataModel& stream_model();
-const DataModel& accounts_model();
-const DataModel& lists_model();
+extern const DataModel kRegisterModel;
+extern const DataModel kLockModel;
+extern const DataModel kCounterModel;
+extern const DataModel kQueueModel;
+extern const DataModel kLongQueueModel;
+extern const DataModel kHashModel;
+extern const DataModel kStreamModel;
+extern const DataModel kAccountsModel;
+extern const DataModel kListsModel;
 
 std::span<const DataModel* const> all_models();
 

@@ -62,18 +62,11 @@ constexpr RequestKind kLongKinds[] = {
     {"delete", 0, "DEL $key", delete_only_key},
 };
 
-constexpr DataModel kShort{.name = "queue", .kinds = kShortKinds};
-constexpr DataModel kLong{.name = "long-queue", .kinds = kLongKinds, .value_bytes = 60};
-
 }  // namespace queue_models_cc
 }  // namespace
 
-const DataModel& queue_model() {
-    return queue_models_cc::kShort;
-}
-
-const DataModel& long_queue_model() {
-    return queue_models_cc::kLong;
-}
+constexpr DataModel kQueueModel{.name = "queue", .kinds = queue_models_cc::kShortKinds};
+constexpr DataModel kLongQueueModel{
+    .name = "long-queue", .kinds = queue_models_cc::kLongKinds, .value_bytes = 60};
 
 }  // namespace torc::verify

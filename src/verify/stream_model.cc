@@ -61,13 +61,9 @@ constexpr RequestKind kKinds[] = {
     {"delete", 0, "DEL $key", delete_only_key},
 };
 
-constexpr DataModel kModel{.name = "stream", .kinds = kKinds};
-
 }  // namespace stream_model_cc
 }  // namespace
 
-const DataModel& stream_model() {
-    return stream_model_cc::kModel;
-}
+constexpr DataModel kStreamModel{.name = "stream", .kinds = stream_model_cc::kKinds};
 
 }  // namespace torc::verify

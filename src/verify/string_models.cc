@@ -84,23 +84,12 @@ constexpr RequestKind kCounterKinds[] = {
     {"delete", 0, "DEL $key", delete_only_key},
 };
 
-constexpr DataModel kRegister{.name = "register", .kinds = kRegisterKinds};
-constexpr DataModel kLock{.name = "lock", .kinds = kLockKinds, .expire = end_lease};
-constexpr DataModel kCounter{.name = "counter", .kinds = kCounterKinds};
-
 }  // namespace string_models_cc
 }  // namespace
 
-const DataModel& register_model() {
-    return string_models_cc::kRegister;
-}
-
-const DataModel& lock_model() {
-    return string_models_cc::kLock;
-}
-
-const DataModel& counter_model() {
-    return string_models_cc::kCounter;
-}
+constexpr DataModel kRegisterModel{.name = "register", .kinds = string_models_cc::kRegisterKinds};
+constexpr DataModel kLockModel{
+    .name = "lock", .kinds = string_models_cc::kLockKinds, .expire = string_models_cc::end_lease};
+constexpr DataModel kCounterModel{.name = "counter", .kinds = string_models_cc::kCounterKinds};
 
 }  // namespace torc::verify

@@ -10,7 +10,7 @@ namespace {
 /// Returns an operation that was sent to machine 0 after one second.
 verify::RecordedOperation operation_that_waited(int64_t us, const std::string& error = "") {
     verify::RecordedOperation operation;
-    operation.request.kind = verify::register_model().find("set");
+    operation.request.kind = verify::kRegisterModel.find("set");
     operation.result = {.effect = error.empty() ? verify::Effect::applied : verify::Effect::unknown,
                         .error = error};
     operation.invoked_us = kSecond;

@@ -33,7 +33,7 @@ class LeaderlessTransactions : public testing::Test {
                verify::Verdict::linearizable;
     }
 
-    verify::KeyHistory history_{verify::accounts_model(), "k"};
+    verify::KeyHistory history_{verify::kAccountsModel, "k"};
     int64_t now_us_ = 0;
 };
 
@@ -47,7 +47,7 @@ TEST_F(LeaderlessTransactions, OnlyATransferInDoubtMayBeAppliedInPartOrTwice) {
 }
 
 TEST_F(LeaderlessTransactions, AnAcknowledgedElementStaysUntilItMayHaveBeenPopped) {
-    history_ = {verify::lists_model(), "k"};
+    history_ = {verify::kListsModel, "k"};
     add("append-two", 7, applied({1, 1}));
     EXPECT_TRUE(may_end_with({7, 0, 7, 0, 0}));
     EXPECT_FALSE(may_end_with({0, 7, 0, 0}));

@@ -32,7 +32,7 @@ int violations_across_slots(const std::string& coordinators) {
 
     int violations = 0;
     for (const verify::KeyHistory& history : rotation.take_finished())
-        if (&history.model() == &verify::accounts_model())
+        if (&history.model() == &verify::kAccountsModel)
             violations += verify::check_linearizable(history).verdict == verify::Verdict::violation ? 1 : 0;
     return violations;
 }

@@ -11,7 +11,7 @@ namespace torc::verify {
 namespace {
 
 TEST(Linearizability, OverlappingWritesMayTakeEitherOrder) {
-    HistoryBuilder h(register_model());
+    HistoryBuilder h(kRegisterModel);
     const size_t first = h.send("set", 1);
     h.call("set", 2, {kOk});
     h.reply(first, {kOk});
@@ -22,7 +22,7 @@ TEST(Linearizability, OverlappingWritesMayTakeEitherOrder) {
 }
 
 TEST(Linearizability, AWriteInFlightCannotBeSeenAndThenUnseen) {
-    HistoryBuilder h(register_model());
+    HistoryBuilder h(kRegisterModel);
     h.send("set", 1);
     h.call("read-all", 0, {1});
     EXPECT_TRUE(h.is_valid());
@@ -30,7 +30,7 @@ TEST(Linearizability, AWriteInFlightCannotBeSeenAndThenUnseen) {
 }
 
 TEST(Linearizability, AnUnknownWriteTakesEffectLateOrNeverButNotTwice) {
-    HistoryBuilder h(counter_model());
+    HistoryBuilder h(kCounterModel);
     h.fail(h.send("increment"), Effect::unknown);
     h.call("increment", 0, {1});
     EXPECT_TRUE(h.allows("read-all", 0, {1}));
@@ -39,14 +39,14 @@ TEST(Linearizability, AnUnknownWriteTakesEffectLateOrNeverButNotTwice) {
 }
 
 TEST(Linearizability, AnUnknownWriteTakesNoEffectBeforeItIsSent) {
-    HistoryBuilder h(register_model());
+    HistoryBuilder h(kRegisterModel);
     h.call("read-all", 0, {1});
     h.fail(h.send("set", 1), Effect::unknown);
     EXPECT_FALSE(h.is_valid());
 }
 
 TEST(Linearizability, ARefusedWriteTakesNoEffect) {
-    HistoryBuilder h(register_model());
+    HistoryBuilder h(kRegisterModel);
     h.fail(h.send("set", 1), Effect::not_applied);
     EXPECT_TRUE(h.allows("read-all", 0, {kNil}));
     EXPECT_FALSE(h.allows("read-all", 0, {1}));
@@ -54,7 +54,7 @@ TEST(Linearizability, ARefusedWriteTakesNoEffect) {
 
 TEST(Linearizability, APipelineKeepsItsOrder) {
     for (const bool is_pipelined : {false, true}) {
-        HistoryBuilder h(register_model());
+        HistoryBuilder h(kRegisterModel);
         h.call("set", 1, {kOk});
         const size_t read = h.send("read-all");
         const size_t deletion = is_pipelined ? h.pipeline("delete") : h.send("delete");
@@ -65,7 +65,7 @@ TEST(Linearizability, APipelineKeepsItsOrder) {
 }
 
 TEST(Linearizability, AnUnknownWriteDoesNotFollowALaterRequestOfItsPipeline) {
-    HistoryBuilder h(register_model());
+    HistoryBuilder h(kRegisterModel);
     const size_t first = h.send("set", 1), second = h.pipeline("set", 2);
     h.fail(first, Effect::unknown);
     h.reply(second, {kOk});
@@ -74,7 +74,7 @@ TEST(Linearizability, AnUnknownWriteDoesNotFollowALaterRequestOfItsPipeline) {
 }
 
 TEST(Linearizability, ASearchBeyondItsLimitsIsUndecided) {
-    HistoryBuilder h(queue_model());
+    HistoryBuilder h(kQueueModel);
     for (int64_t i = 1; i <= 8; ++i) h.fail(h.send("push", i), Effect::unknown);
     h.call("pop", 0, {9});
     EXPECT_EQ(check_linearizable(h.history, 100).verdict, Verdict::undecided);
@@ -85,7 +85,7 @@ TEST(Linearizability, ASearchBeyondItsLimitsIsUndecided) {
 }
 
 TEST(Linearizability, AViolationIsExplained) {
-    HistoryBuilder h(lock_model());
+    HistoryBuilder h(kLockModel);
     h.call("acquire", 1, {kOk});
     h.fail(h.send("release", 0, {1}), Effect::not_applied);
     h.call("acquire", 2, {kOk});
@@ -132,7 +132,7 @@ bool has_valid_order(const std::vector<RecordedOperation>& operations) {
 }
 
 HistoryBuilder random_queue_history(Rng& rng) {
-    HistoryBuilder h(queue_model());
+    HistoryBuilder h(kQueueModel);
     std::vector<size_t> open;
     bool may_pipeline = false;
     for (int64_t sent = 0; sent < 5 || !open.empty();) {

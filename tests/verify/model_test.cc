@@ -30,7 +30,7 @@ TEST(Models, AllCanBeReadAndDeleted) {
 }
 
 TEST(RegisterModel, AReadSeesTheLastWrite) {
-    HistoryBuilder h(register_model());
+    HistoryBuilder h(kRegisterModel);
     h.call("set", 1, {kOk});
     h.call("swap", 2, {1});
     EXPECT_TRUE(h.allows("read-all", 0, {2}));
@@ -39,7 +39,7 @@ TEST(RegisterModel, AReadSeesTheLastWrite) {
 }
 
 TEST(RegisterModel, ADeletedValueStaysGone) {
-    HistoryBuilder h(register_model());
+    HistoryBuilder h(kRegisterModel);
     h.call("set", 1, {kOk});
     EXPECT_FALSE(h.allows("delete", 0, {0}));
     h.call("delete", 0, {1});
@@ -48,7 +48,7 @@ TEST(RegisterModel, ADeletedValueStaysGone) {
 }
 
 TEST(RegisterModel, OnlyOneCompareAndSetWins) {
-    HistoryBuilder h(register_model());
+    HistoryBuilder h(kRegisterModel);
     h.call("set", 1, {kOk});
     h.call("compare-and-set", 2, {1}, {1});
     EXPECT_TRUE(h.allows("compare-and-set", 3, {0}, {1}));
@@ -56,7 +56,7 @@ TEST(RegisterModel, OnlyOneCompareAndSetWins) {
 }
 
 TEST(LockModel, ALockHasOneHolder) {
-    HistoryBuilder h(lock_model());
+    HistoryBuilder h(kLockModel);
     h.call("acquire", 1, {kOk});
     EXPECT_TRUE(h.allows("acquire", 2, {kNil}));
     EXPECT_FALSE(h.allows("acquire", 2, {kOk}));
@@ -64,7 +64,7 @@ TEST(LockModel, ALockHasOneHolder) {
 }
 
 TEST(LockModel, AReleasedLockIsNotRefused) {
-    HistoryBuilder h(lock_model());
+    HistoryBuilder h(kLockModel);
     h.call("acquire", 1, {kOk});
     h.call("release", 0, {1}, {1});
     EXPECT_TRUE(h.allows("acquire", 2, {kOk}));
@@ -72,7 +72,7 @@ TEST(LockModel, AReleasedLockIsNotRefused) {
 }
 
 TEST(LockModel, ALeaseMayExpireButDoesNotComeBack) {
-    HistoryBuilder h(lock_model());
+    HistoryBuilder h(kLockModel);
     h.call("lease", 1, {kOk});
     EXPECT_TRUE(h.allows("read-all", 0, {1}));
     EXPECT_TRUE(h.allows("acquire", 2, {kOk}));
@@ -82,7 +82,7 @@ TEST(LockModel, ALeaseMayExpireButDoesNotComeBack) {
 }
 
 TEST(CounterModel, NoIdIsRepeatedOrSkipped) {
-    HistoryBuilder h(counter_model());
+    HistoryBuilder h(kCounterModel);
     h.call("increment", 0, {1});
     EXPECT_TRUE(h.allows("increment", 0, {2}));
     EXPECT_FALSE(h.allows("increment", 0, {1}));
@@ -90,7 +90,7 @@ TEST(CounterModel, NoIdIsRepeatedOrSkipped) {
 }
 
 TEST(QueueModel, JobsComeOutOnceAndInOrder) {
-    HistoryBuilder h(queue_model());
+    HistoryBuilder h(kQueueModel);
     h.call("push", 1, {1});
     h.call("push", 2, {2});
     EXPECT_FALSE(h.allows("pop", 0, {2}));
@@ -101,7 +101,7 @@ TEST(QueueModel, JobsComeOutOnceAndInOrder) {
 }
 
 TEST(QueueModel, ABlockingPopThatTimedOutTookNothing) {
-    HistoryBuilder h(queue_model());
+    HistoryBuilder h(kQueueModel);
     const size_t pop = h.send("blocking-pop");
     h.call("push", 1, {1});
     h.reply(pop, {kNil});
@@ -110,7 +110,7 @@ TEST(QueueModel, ABlockingPopThatTimedOutTookNothing) {
 }
 
 TEST(LongQueueModel, EveryElementCounts) {
-    HistoryBuilder h(long_queue_model());
+    HistoryBuilder h(kLongQueueModel);
     h.call("fill", 1, {150});
     h.call("pop-many", 0, consecutive(1, 40));
     h.call("requeue", 0, {41});
@@ -123,7 +123,7 @@ TEST(LongQueueModel, EveryElementCounts) {
 }
 
 TEST(HashModel, FieldsThatNobodyTouchesMustStay) {
-    HistoryBuilder h(hash_model());
+    HistoryBuilder h(kHashModel);
     h.call("fill", 1, {150});
     h.call("remove", 0, {1});
     EXPECT_FALSE(h.allows("get", 0, {1}));
@@ -135,7 +135,7 @@ TEST(HashModel, FieldsThatNobodyTouchesMustStay) {
 }
 
 TEST(StreamModel, AnEntryIsDeliveredOnceAndStaysPending) {
-    HistoryBuilder h(stream_model());
+    HistoryBuilder h(kStreamModel);
     h.call("add", 5, {1});
     h.call("add", 6, {2});
     h.call("deliver", 0, {5});
@@ -149,7 +149,7 @@ TEST(StreamModel, AnEntryIsDeliveredOnceAndStaysPending) {
 
 TEST(AccountsModel, ATransferIsSeenWholeOrNotAtAll) {
     for (const char* kind : {"transfer", "script-transfer"}) {
-        HistoryBuilder h(accounts_model());
+        HistoryBuilder h(kAccountsModel);
         h.call("set-two", 10, {kOk});
         h.fail(h.send(kind, 3), Effect::unknown);
         EXPECT_TRUE(h.allows("read-all", 0, {10, 10, kNil, kNil}));
@@ -160,7 +160,7 @@ TEST(AccountsModel, ATransferIsSeenWholeOrNotAtAll) {
 }
 
 TEST(AccountsModel, AWatchedTransactionRunsOnlyOnTheValuesThatItRead) {
-    HistoryBuilder h(accounts_model());
+    HistoryBuilder h(kAccountsModel);
     h.call("set-two", 10, {kOk});
     h.call("watch", 0, {10, 10});
     EXPECT_TRUE(h.allows("watched-transfer", 3, {7, 13}, {10, 10}));
@@ -169,7 +169,7 @@ TEST(AccountsModel, AWatchedTransactionRunsOnlyOnTheValuesThatItRead) {
 }
 
 TEST(ListsModel, ConcurrentTransactionsHaveOneOrderOnAllKeys) {
-    HistoryBuilder h(lists_model());
+    HistoryBuilder h(kListsModel);
     h.send("append-two", 1);
     h.send("append-two", 2);
     EXPECT_TRUE(h.allows("read-all", 0, {1, 2, 0, 1, 2, 0, 0}));
@@ -180,7 +180,7 @@ TEST(ListsModel, ConcurrentTransactionsHaveOneOrderOnAllKeys) {
 
 TEST(ListsModel, WriteSkewIsAViolation) {
     for (const int64_t seen : {kNil, int64_t{2}}) {
-        HistoryBuilder h(lists_model());
+        HistoryBuilder h(kListsModel);
         const size_t earlier = h.send("append-and-read", 1);
         std::swap(h.first, h.second);
         h.call("append-and-read", 2, {1, kNil});
@@ -191,7 +191,7 @@ TEST(ListsModel, WriteSkewIsAViolation) {
 
 TEST(ListsModel, AMovedElementIsInExactlyOneList) {
     for (const char* kind : {"move", "blocking-move", "rename"}) {
-        HistoryBuilder h(lists_model());
+        HistoryBuilder h(kListsModel);
         h.call("append-and-read", 7, {1, kNil});
         h.fail(h.send(kind), Effect::unknown);
         EXPECT_TRUE(h.allows("read-all", 0, {7, 0, 0, 0}));

@@ -12,22 +12,22 @@ RequestResult interpreted(const DataModel& model, std::string_view kind, std::st
 }
 
 Effect effect_of_transaction(std::string_view kind, const std::string& exec_reply) {
-    return interpreted(accounts_model(), kind, "+OK\r\n+QUEUED\r\n+QUEUED\r\n" + exec_reply).effect;
+    return interpreted(kAccountsModel, kind, "+OK\r\n+QUEUED\r\n+QUEUED\r\n" + exec_reply).effect;
 }
 
 TEST(ReplyMeaning, RepliesBecomeNumbers) {
-    EXPECT_EQ(interpreted(register_model(), "set", "+OK\r\n").reply, Numbers{kOk});
-    EXPECT_EQ(interpreted(register_model(), "read-all", "$-1\r\n").reply, Numbers{kNil});
-    EXPECT_EQ(interpreted(register_model(), "read-all", "$2\r\n1x\r\n").reply, Numbers{kOtherText});
-    EXPECT_EQ(interpreted(queue_model(), "blocking-pop", "*2\r\n$1\r\nk\r\n$3\r\n007\r\n").reply, Numbers{7});
-    EXPECT_EQ(interpreted(queue_model(), "blocking-pop", "*-1\r\n").reply, Numbers{kNil});
-    EXPECT_EQ(interpreted(hash_model(), "read-all", "*2\r\n$1\r\n9\r\n$1\r\n3\r\n").reply, (Numbers{3, 9}));
+    EXPECT_EQ(interpreted(kRegisterModel, "set", "+OK\r\n").reply, Numbers{kOk});
+    EXPECT_EQ(interpreted(kRegisterModel, "read-all", "$-1\r\n").reply, Numbers{kNil});
+    EXPECT_EQ(interpreted(kRegisterModel, "read-all", "$2\r\n1x\r\n").reply, Numbers{kOtherText});
+    EXPECT_EQ(interpreted(kQueueModel, "blocking-pop", "*2\r\n$1\r\nk\r\n$3\r\n007\r\n").reply, Numbers{7});
+    EXPECT_EQ(interpreted(kQueueModel, "blocking-pop", "*-1\r\n").reply, Numbers{kNil});
+    EXPECT_EQ(interpreted(kHashModel, "read-all", "*2\r\n$1\r\n9\r\n$1\r\n3\r\n").reply, (Numbers{3, 9}));
 }
 
 TEST(ReplyMeaning, OnlyKnownRefusalsCountAsNotApplied) {
-    EXPECT_EQ(interpreted(register_model(), "set", "-NOREPLICAS too few\r\n").effect, Effect::not_applied);
-    EXPECT_EQ(interpreted(register_model(), "set", "-INDOUBT maybe\r\n").effect, Effect::unknown);
-    EXPECT_EQ(interpreted(register_model(), "set", "-ERR anything\r\n").effect, Effect::unknown);
+    EXPECT_EQ(interpreted(kRegisterModel, "set", "-NOREPLICAS too few\r\n").effect, Effect::not_applied);
+    EXPECT_EQ(interpreted(kRegisterModel, "set", "-INDOUBT maybe\r\n").effect, Effect::unknown);
+    EXPECT_EQ(interpreted(kRegisterModel, "set", "-ERR anything\r\n").effect, Effect::unknown);
 }
 
 TEST(ReplyMeaning, ExecDecidesATransaction) {
@@ -39,7 +39,7 @@ TEST(ReplyMeaning, ExecDecidesATransaction) {
     EXPECT_EQ(effect_of_transaction("transfer", "*2\r\n:1\r\n-OOM\r\n"), Effect::applied);
     EXPECT_EQ(effect_of_transaction("transfer", "*-1\r\n"), Effect::applied);
     const RequestResult aborted =
-        interpreted(accounts_model(), "transfer", "+OK\r\n-LOADING\r\n+QUEUED\r\n-EXECABORT\r\n");
+        interpreted(kAccountsModel, "transfer", "+OK\r\n-LOADING\r\n+QUEUED\r\n-EXECABORT\r\n");
     EXPECT_EQ(aborted.effect, Effect::not_applied);
     EXPECT_EQ(aborted.error, "LOADING");
     EXPECT_EQ(error_kind("EXECABORT Transaction discarded because of: NOREPLICAS too few"), "NOREPLICAS");
