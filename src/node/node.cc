@@ -4,6 +4,7 @@
 #include <atomic>
 #include <limits>
 #include <mutex>
+#include <ranges>
 #include <vector>
 
 #include "base/check.h"
@@ -102,10 +103,8 @@ Result<void> open_users(UserTable& users, Config& config) {
                     "users are defined both in the configuration (`user`) and in an ACL file (`aclfile`): "
                     "keep one of them");
     if (!path.empty()) return users.load(path);
-    for (std::string_view rest = lines; !rest.empty();) {
-        const size_t end = std::min(rest.find('\n'), rest.size());
-        auto words = split_config_words(rest.substr(0, end));
-        rest.remove_prefix(std::min(end + 1, rest.size()));
+    for (const auto line : std::views::split(lines, '\n')) {
+        auto words = split_config_words(std::string_view(line.begin(), line.end()));
         if (!words || words->empty()) continue;
         const std::string name = words->front();
         words->erase(words->begin());

@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ranges>
+#include <utility>
 
 #include "base/config/file_paths.h"
 #include "base/memory/allocator.h"
@@ -39,35 +41,29 @@ NodeFaces::NodeFaces(NodeCore& node, const StoreMaintenance& maintenance)
       backups_(node),
       usage_(static_cast<unsigned>(node.config.live.io_threads.load()), cpu_facts) {}
 
-/// Counters of all workers together, since the start.
-struct NodeFaces::Sums {
-    Baseline totals;
-    uint64_t reads = 0, writes = 0;
-};
-
-NodeFaces::Sums NodeFaces::sums() const {
-    Sums sums;
-    sums.totals.connections = node_.clients.accepted();
-    sums.totals.rejected = node_.rejected_connections.load();
+TrafficFacts NodeFaces::sums() const {
+    TrafficFacts sums;
+    sums.connections = node_.clients.accepted();
+    sums.rejected_connections = node_.rejected_connections.load();
     {
         std::lock_guard guard(node_.workers_mutex);
         for (const WorkerCore* worker : node_.workers) {
-            sums.totals.commands += worker->traffic.commands.load();
-            sums.totals.input += worker->traffic.input_bytes.load();
-            sums.totals.output += worker->traffic.output_bytes.load();
-            sums.totals.hits += worker->counters.hits.load();
-            sums.totals.misses += worker->counters.misses.load();
-            sums.totals.expired += worker->counters.expired.load();
-            sums.totals.expired_fields += worker->counters.expired_fields.load();
-            sums.totals.evicted += worker->counters.evicted.load();
+            sums.commands += worker->traffic.commands.load();
+            sums.input_bytes += worker->traffic.input_bytes.load();
+            sums.output_bytes += worker->traffic.output_bytes.load();
+            sums.hits += worker->counters.hits.load();
+            sums.misses += worker->counters.misses.load();
+            sums.expired_keys += worker->counters.expired.load();
+            sums.expired_fields += worker->counters.expired_fields.load();
+            sums.evicted_keys += worker->counters.evicted.load();
             sums.reads += worker->traffic.reads.load();
             sums.writes += worker->traffic.writes.load();
         }
     }
     const StoreStats store = node_.store->stats();
-    sums.totals.evicted += store.evicted_keys;
-    sums.totals.expired += node_.expired_cold.load();
-    sums.totals.unloaded = store.unloaded_keys;
+    sums.evicted_keys += store.evicted_keys;
+    sums.expired_keys += node_.expired_cold.load();
+    sums.unloaded_keys = store.unloaded_keys;
     return sums;
 }
 
@@ -125,11 +121,8 @@ void add_tcp_listener(ServerFacts& facts, std::string_view kind, int64_t port, c
     ServerFacts::Listener& listener = facts.listeners.emplace_back();
     listener.kind = kind;
     listener.port = port;
-    for (size_t at = 0; at < binds.size();) {
-        const size_t end = std::min(binds.find(' ', at), binds.size());
-        if (end > at) listener.binds.emplace_back(binds, at, end - at);
-        at = end + 1;
-    }
+    for (const auto bind : std::views::split(binds, ' '))
+        if (!bind.empty()) listener.binds.emplace_back(bind.begin(), bind.end());
 }
 
 ServerFacts server_facts(const NodeCore& node) {
@@ -286,7 +279,7 @@ ScriptFacts NodeFaces::script_facts() const {
 
 NodeFacts NodeFaces::facts() const {
     NodeFacts facts;
-    const Sums now = sums();
+    const TrafficFacts now = sums();
     const int64_t now_ms = node_.environment.clock.wall_ms();
     facts.server = server_facts(node_);
     facts.cpu = cpu_facts();
@@ -304,25 +297,19 @@ NodeFacts NodeFaces::facts() const {
     return facts;
 }
 
-TrafficFacts NodeFaces::traffic_facts(const Sums& now, int64_t now_ms) const {
-    TrafficFacts traffic;
-    traffic.connections = now.totals.connections - baseline_.connections;
-    traffic.rejected_connections = now.totals.rejected - baseline_.rejected;
-    traffic.commands = now.totals.commands - baseline_.commands;
-    traffic.input_bytes = now.totals.input - baseline_.input;
-    traffic.output_bytes = now.totals.output - baseline_.output;
-    traffic.hits = now.totals.hits - baseline_.hits;
-    traffic.misses = now.totals.misses - baseline_.misses;
-    traffic.expired_keys = now.totals.expired - baseline_.expired;
-    traffic.expired_fields = now.totals.expired_fields - baseline_.expired_fields;
-    traffic.evicted_keys = now.totals.evicted - baseline_.evicted;
-    traffic.unloaded_keys = now.totals.unloaded - baseline_.unloaded;
+TrafficFacts NodeFaces::traffic_facts(const TrafficFacts& now, int64_t now_ms) const {
+    TrafficFacts traffic = now;
+    for (const auto counter :
+         {&TrafficFacts::connections, &TrafficFacts::rejected_connections, &TrafficFacts::commands,
+          &TrafficFacts::input_bytes, &TrafficFacts::output_bytes, &TrafficFacts::hits, &TrafficFacts::misses,
+          &TrafficFacts::expired_keys, &TrafficFacts::expired_fields, &TrafficFacts::evicted_keys,
+          &TrafficFacts::unloaded_keys})
+        traffic.*counter -= baseline_.*counter;
     const ClientMemory& limits = node_.client_memory;
     traffic.evicted_clients = limits.closed(Excess::client_memory);
     traffic.query_buffer_limit_disconnections = limits.closed(Excess::query_limit) + limits.closed(Excess::unauthenticated);
-    traffic.output_buffer_limit_disconnections = limits.closed(Excess::output_limit) + limits.closed(Excess::unsent_replies);
-    traffic.reads = now.reads;
-    traffic.writes = now.writes;
+    traffic.output_buffer_limit_disconnections =
+        limits.closed(Excess::output_limit) + limits.closed(Excess::unsent_replies);
     update_rates(now, now_ms);
     traffic.commands_per_second = rates_.commands_per_second;
     traffic.input_kbps = rates_.input_kbps;
@@ -330,18 +317,16 @@ TrafficFacts NodeFaces::traffic_facts(const Sums& now, int64_t now_ms) const {
     return traffic;
 }
 
-void NodeFaces::update_rates(const Sums& now, int64_t now_ms) const {
+void NodeFaces::update_rates(const TrafficFacts& now, int64_t now_ms) const {
     rate_at_ms_ = std::min(rate_at_ms_, now_ms);  // the clock may have been set back
     if (now_ms - rate_at_ms_ < 1000) return;
     const double seconds = static_cast<double>(now_ms - rate_at_ms_) / 1000;
+    const TrafficFacts before = std::exchange(rates_, now);
     rates_.commands_per_second =
-        static_cast<uint64_t>(static_cast<double>(now.totals.commands - rate_commands_) / seconds);
-    rates_.input_kbps = static_cast<double>(now.totals.input - rate_input_) / 1024 / seconds;
-    rates_.output_kbps = static_cast<double>(now.totals.output - rate_output_) / 1024 / seconds;
+        static_cast<uint64_t>(static_cast<double>(now.commands - before.commands) / seconds);
+    rates_.input_kbps = static_cast<double>(now.input_bytes - before.input_bytes) / 1024 / seconds;
+    rates_.output_kbps = static_cast<double>(now.output_bytes - before.output_bytes) / 1024 / seconds;
     rate_at_ms_ = now_ms;
-    rate_commands_ = now.totals.commands;
-    rate_input_ = now.totals.input;
-    rate_output_ = now.totals.output;
 }
 
 std::vector<DatabaseFacts> NodeFaces::databases() const {
@@ -385,9 +370,9 @@ void NodeFaces::reset_stats() {
     node_.running_script.conflicts.store(0, std::memory_order_relaxed);
     usage_.reset_slots();
     node_.client_memory.reset_counts();
-    const Sums now = sums();
+    const TrafficFacts now = sums();
     std::lock_guard guard(mutex_);
-    baseline_ = now.totals;
+    baseline_ = now;
     peak_bytes_ = 0;
 }
 

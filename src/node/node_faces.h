@@ -54,16 +54,12 @@ class NodeFaces final : public NodeView {
     BackupRunner& backups() { return backups_; }
 
   private:
-    struct Baseline {  // of CONFIG RESETSTAT: counters are never set back, readings subtract
-        uint64_t connections = 0, rejected = 0, commands = 0, input = 0, output = 0, hits = 0, misses = 0,
-                 expired = 0, expired_fields = 0, evicted = 0, unloaded = 0;
-    };
     ScriptFacts script_facts() const;
-    struct Sums;
-    Sums sums() const;
+    /// Counters of all workers together, since the start.
+    TrafficFacts sums() const;
     // The caller of these two holds mutex_.
-    TrafficFacts traffic_facts(const Sums& now, int64_t now_ms) const;
-    void update_rates(const Sums& now, int64_t now_ms) const;
+    TrafficFacts traffic_facts(const TrafficFacts& now, int64_t now_ms) const;
+    void update_rates(const TrafficFacts& now, int64_t now_ms) const;
 
     NodeCore& node_;
     const StoreMaintenance& maintenance_;
@@ -76,11 +72,10 @@ class NodeFaces final : public NodeView {
     FunctionRunner functions_{node_};
     ClusterFace cluster_{node_};
     mutable std::mutex mutex_;
-    Baseline baseline_;
+    TrafficFacts baseline_;  // of CONFIG RESETSTAT: counters are never set back, readings subtract
     mutable uint64_t peak_bytes_ = 0;
     mutable int64_t rate_at_ms_ = 0;
-    mutable uint64_t rate_commands_ = 0, rate_input_ = 0, rate_output_ = 0;
-    mutable TrafficFacts rates_;
+    mutable TrafficFacts rates_;  // with the counters at rate_at_ms_
 };
 
 }  // namespace torc

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <ranges>
 
 #include "base/check.h"
 
@@ -13,13 +14,9 @@ namespace {
 
 std::vector<std::string> components(const std::string& path) {
     std::vector<std::string> parts;
-    size_t begin = 0;
-    while (begin <= path.size()) {
-        const size_t end = std::min(path.find('/', begin), path.size());
-        const std::string part = path.substr(begin, end - begin);
-        if (!part.empty() && part != ".") parts.push_back(part);
-        begin = end + 1;
-    }
+    for (const auto range : std::views::split(path, '/'))
+        if (const std::string part(range.begin(), range.end()); !part.empty() && part != ".")
+            parts.push_back(part);
     return parts;
 }
 
