@@ -20,7 +20,6 @@ class PageDraft {
     PageDraft(Store& store, DbId db, const KeyRef& key, int64_t now_ms, WriteBatch* frame = nullptr);
 
     uint64_t collection() const { return owner_.collection; }
-    SlotId slot() const { return slot_; }
     uint64_t unwritten_bytes() const { return own_batch_.byte_size(); }
 
     /// Makes a restart free the pages below `bound`. Call it before writing them.

@@ -129,11 +129,9 @@ RingState found_ring(uint64_t cluster_id, uint32_t replication_factor, const Rin
 }
 
 Result<RingState> begin_join(const RingState& ring, const RingMember& joiner) {
-    if (const auto ok = check_movable(ring); !ok) return fail(ok.error());
-    if (const auto ok = check_newcomer(ring, joiner); !ok) return fail(ok.error());
-    if (const auto ok = check_room(ring, joiner.id); !ok) return fail(ok.error());
-    RingState next = next_epoch(ring);
-    add_member(next, joiner);
+    auto with_spare = add_spare(ring, joiner);
+    if (!with_spare) return with_spare;
+    RingState next = std::move(*with_spare);
     next.move = {RingMove::Kind::join, joiner.id, 0, {}};
     next.move->tokens = tokens_after_join(without_spares(next), next.tokens, joiner.id, next.replication_factor);
     // The one coordinator stays, since its clients would otherwise have to move or be forwarded.
