@@ -24,14 +24,14 @@
 namespace torc {
 
 int64_t stored_expiry(int64_t at_ms, const WriteStamp& stamp) {
-    if (stamp.adds_blindly()) return provisional_expiry(stamp.blind->at_ms);
+    if (stamp.adds_blindly()) return AdditionMark::encode(stamp.blind->at_ms);
     if (at_ms == kNoExpiry) return kNoExpiry;
     if (shown_expiry(at_ms) != at_ms) return kFirstProvisionalMs - 1;
     return std::clamp<int64_t>(at_ms, 0, INT64_MAX - 1);
 }
 
 void forget_end_of_key(Cell& cell) {
-    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return marks_end(expiry.at_ms); });
+    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return EndMark::has(expiry.at_ms); });
 }
 
 Dot issue_dot(Cell& cell, WriteStamp stamp) {
@@ -68,7 +68,7 @@ void insert_expiry(Cell& cell, ExpirySibling expiry) {
 }
 
 void clear_expiries(Cell& cell) {
-    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return !marks_end(expiry.at_ms); });
+    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return !EndMark::has(expiry.at_ms); });
 }
 
 /// What increments there were, a deletion keeps having seen.
@@ -93,14 +93,14 @@ void keep_expiries_that_rank(Cell& cell) {
     const bool has_rivals = cell.siblings.size() + cell.collections.size() + cell.totals.size() > 1;
     decltype(cell.expiries) kept;
     for (const ExpirySibling& expiry : cell.expiries)
-        if ((has_rivals && is_provisional(expiry.at_ms) && ranks_last(cell, expiry.dot)) ||
-            (marks_overwrite(expiry.at_ms) && hides_totals(cell)) || marks_end(expiry.at_ms))
+        if ((has_rivals && AdditionMark::has(expiry.at_ms) && ranks_last(cell, expiry.dot)) ||
+            (OverwriteMark::has(expiry.at_ms) && hides_totals(cell)) || EndMark::has(expiry.at_ms))
             kept.push_back(expiry);
     cell.expiries = std::move(kept);
 }
 
 void erase_provisional_expiries(Cell& cell) {
-    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return is_provisional(expiry.at_ms); });
+    erase_from(cell.expiries, [](const ExpirySibling& expiry) { return AdditionMark::has(expiry.at_ms); });
 }
 
 bool is_union(const Sibling& value) {
@@ -124,7 +124,7 @@ std::string make_room_for_blind_value(Cell& cell, const WriteStamp& stamp, Value
 void mark_end_of_key(Cell& cell, const CellView& expired, const Dot& dot) {
     if (expired.key_expire_at_ms() != expired.expire_at_ms()) return;
     forget_end_of_key(cell);
-    insert_expiry(cell, {dot, mark_of_end(expired.expire_at_ms())});
+    insert_expiry(cell, {dot, EndMark::encode(expired.expire_at_ms())});
 }
 
 /// True if another node may be adding to the key without knowing its expiry.
@@ -183,9 +183,9 @@ bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueT
 }  // namespace
 
 void replace_expiries(Cell& cell, const ExpirySibling& expiry) {
-    if (is_provisional(expiry.at_ms))
+    if (AdditionMark::has(expiry.at_ms))
         erase_from(cell.expiries, [&expiry](const ExpirySibling& other) {
-            return is_provisional(other.at_ms) && same_entry(other.dot, expiry.dot);
+            return AdditionMark::has(other.at_ms) && same_entry(other.dot, expiry.dot);
         });
     else
         clear_expiries(cell);
@@ -194,8 +194,8 @@ void replace_expiries(Cell& cell, const ExpirySibling& expiry) {
 
 void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms) {
     forget_strings(cell, dot);
-    const bool has_none = std::ranges::all_of(cell.expiries, marks_end, &ExpirySibling::at_ms);
-    if (is_provisional(expire_at_ms) || has_none || effective_expiry(cell) != expire_at_ms)
+    const bool has_none = std::ranges::all_of(cell.expiries, EndMark::has, &ExpirySibling::at_ms);
+    if (AdditionMark::has(expire_at_ms) || has_none || effective_expiry(cell) != expire_at_ms)
         return replace_expiries(cell, {dot, expire_at_ms});
     erase_provisional_expiries(cell);
 }
@@ -272,7 +272,7 @@ void write_end_of_key(std::string& out, std::string_view old, WriteStamp stamp) 
     drop_retired_totals(deletion, deletion.context);
     const Dot dot = issue_dot(deletion, stamp);
     forget_strings(deletion, dot);
-    insert_expiry(deletion, {dot, mark_of_end(effective_expiry(expired))});
+    insert_expiry(deletion, {dot, EndMark::encode(effective_expiry(expired))});
     std::string bytes;
     encode_cell(bytes, deletion);
     merge_cells(out, old, bytes, SIZE_MAX);

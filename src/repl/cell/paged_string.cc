@@ -56,7 +56,7 @@ std::string whole_string_cell(Cell& cell, PageSet& pages) {
 
 void advance_string_head(std::string& out, Cell& cell, std::string_view record, PageSet& pages,
                          const CellDelta& delta) {
-    if (!delta.changes.empty() || is_provisional(delta.expire_at_ms))
+    if (!delta.changes.empty() || AdditionMark::has(delta.expire_at_ms))
         cell.siblings[0] = {
             delta.dot, false, {}, {cell.totals.begin(), cell.totals.end()}, cell.siblings[0].type};
     replace_expiries(cell, {delta.dot, delta.expire_at_ms});

@@ -27,7 +27,7 @@ const ExpirySibling* blind_overwrite(const Cell& cell) {
             const auto head = read_collection(collection);
             return head && ranks_before(head->latest(), mark.dot);
         };
-        if (marks_overwrite(mark.at_ms) && std::ranges::none_of(cell.siblings, is_later_value) &&
+        if (OverwriteMark::has(mark.at_ms) && std::ranges::none_of(cell.siblings, is_later_value) &&
             std::ranges::none_of(cell.collections, is_later_collection) && !mutant("blind-set-concurrent"))
             return &mark;
     }
@@ -94,9 +94,9 @@ struct LatestExpiries {
         if (mark != nullptr && !has_definite) count(mark->at_ms);
     }
     void count(int64_t stored_ms) {
-        if (marks_end(stored_ms)) return;
+        if (EndMark::has(stored_ms)) return;
         const int64_t at_ms = shown_expiry(stored_ms);
-        if (is_provisional(stored_ms))
+        if (AdditionMark::has(stored_ms))
             provisional = std::max(provisional, stored_ms);
         else if (!std::exchange(has_definite, true) || at_ms == kNoExpiry)
             definite = at_ms;
@@ -105,7 +105,8 @@ struct LatestExpiries {
     }
     /// True if the key had expired before the latest addition, which then counts as a new key.
     bool added_after_expiry() const {
-        return definite != kNoExpiry && provisional != kNoExpiry && definite <= time_of_addition(provisional);
+        return definite != kNoExpiry && provisional != kNoExpiry &&
+               definite <= AdditionMark::decode(provisional);
     }
 };
 
@@ -136,7 +137,7 @@ const Dot& last_entry(const Cell& cell) {
 
 bool has_added_blindly(const Cell& cell, const Dot& dot) {
     return std::ranges::any_of(cell.expiries, [&dot](const ExpirySibling& expiry) {
-        return is_provisional(expiry.at_ms) && same_entry(expiry.dot, dot);
+        return AdditionMark::has(expiry.at_ms) && same_entry(expiry.dot, dot);
     });
 }
 
@@ -145,19 +146,20 @@ bool ranks_last(const Cell& cell, const Dot& dot) {
 }
 
 bool may_have_expired_additions(const Cell& cell) {
-    return std::ranges::any_of(cell.expiries, marks_end, &ExpirySibling::at_ms) &&
-           std::ranges::any_of(cell.expiries, is_provisional, &ExpirySibling::at_ms);
+    return std::ranges::any_of(cell.expiries, EndMark::has, &ExpirySibling::at_ms) &&
+           std::ranges::any_of(cell.expiries, AdditionMark::has, &ExpirySibling::at_ms);
 }
 
 bool is_expired_addition(const Cell& cell, const Dot& dot) {
     const auto end = std::ranges::find_if(cell.expiries, [&dot](const ExpirySibling& mark) {
-        return marks_end(mark.at_ms) && stamp_ms(dot.stamp) < time_of_end(mark.at_ms);
+        return EndMark::has(mark.at_ms) && stamp_ms(dot.stamp) < EndMark::decode(mark.at_ms);
     });
     if (end == cell.expiries.end() || !has_added_blindly(cell, dot)) return false;
     // The writer may have replaced that expiry, by a blind SET or where all writes count as blind.
     return std::ranges::none_of(cell.expiries, [&](const ExpirySibling& own) {
-        const bool is_later = own.at_ms == kNoExpiry || own.at_ms > time_of_end(end->at_ms);
-        return same_entry(own.dot, dot) && is_later && !is_provisional(own.at_ms) && !marks_end(own.at_ms);
+        const bool is_later = own.at_ms == kNoExpiry || own.at_ms > EndMark::decode(end->at_ms);
+        return same_entry(own.dot, dot) && is_later && !AdditionMark::has(own.at_ms) &&
+               !EndMark::has(own.at_ms);
     });
 }
 
@@ -169,7 +171,7 @@ bool has_late_additions(const Cell& cell) {
     if (!has_added_after_expiry(cell) || mutant("expired-contents-return")) return false;
     const LatestExpiries latest(cell);
     const auto is_end = [&](const ExpirySibling& mark) {
-        return marks_end(mark.at_ms) && time_of_end(mark.at_ms) >= latest.definite;
+        return EndMark::has(mark.at_ms) && EndMark::decode(mark.at_ms) >= latest.definite;
     };
     const auto may_be_expired = [&](const Dot& writer) {
         return !has_added_blindly(cell, writer) || stamp_ms(writer.birth) < latest.definite;

@@ -235,7 +235,7 @@ void ElementHistory::insert_into_list(size_t index, HistoryEntry added, const Ce
         return atom;
     };
     const std::optional<Atom> left = index == 0 ? std::nullopt : atom_at(index - 1), right = atom_at(index);
-    const Pushes pushes{.by_time = delta.is_in_split || is_provisional(delta.expire_at_ms)};
+    const Pushes pushes{.by_time = delta.is_in_split || AdditionMark::has(delta.expire_at_ms)};
     if (!place_run({&added.shown, 1}, left ? &*left : nullptr, right ? &*right : nullptr, pushes,
                    delta.uses_new_forms ? &names : nullptr, draw))
         return make_room_in_list(index, added, draw);

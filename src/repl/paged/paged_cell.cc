@@ -91,7 +91,7 @@ std::optional<size_t> entry_continued_by(const CollectedCell& head, std::span<co
     Dot latest = head.context[entry];
     for (const CellDelta& delta : deltas) {
         if (!same_entry(delta.dot, latest) || delta.dot.stamp <= latest.stamp) return std::nullopt;
-        if (is_provisional(delta.expire_at_ms)) return std::nullopt;
+        if (AdditionMark::has(delta.expire_at_ms)) return std::nullopt;
         if (delta.expire_at_ms != head.expire_at_ms && &delta != &deltas.back()) return std::nullopt;
         latest = delta.dot;
     }

@@ -24,47 +24,34 @@ namespace torc {
 
 inline constexpr int64_t kFirstProvisionalMs = int64_t{0x7e4b} << 48;
 inline constexpr int64_t kProvisionalSpanMs = int64_t{1} << 44;
-inline constexpr int64_t kFirstOverwriteMs = kFirstProvisionalMs + kProvisionalSpanMs;
-inline constexpr int64_t kFirstEndMs = kFirstOverwriteMs + kProvisionalSpanMs;
 
-constexpr bool is_provisional(int64_t stored_ms) {
-    return stored_ms / kProvisionalSpanMs == kFirstProvisionalMs / kProvisionalSpanMs;
-}
+/// The stored expiries of one kind. Each records a time.
+template <int kIndex>
+struct ExpiryRange {
+    static constexpr int64_t kFirstMs = kFirstProvisionalMs + kIndex * kProvisionalSpanMs;
+    static constexpr bool has(int64_t stored_ms) {
+        return stored_ms / kProvisionalSpanMs == kFirstMs / kProvisionalSpanMs;
+    }
+    static constexpr int64_t encode(int64_t at_ms) {
+        return kFirstMs + std::min(at_ms, kProvisionalSpanMs - 1);
+    }
+    static constexpr int64_t decode(int64_t stored_ms) { return stored_ms - kFirstMs; }
+};
 
-constexpr int64_t provisional_expiry(int64_t added_at_ms) {
-    return kFirstProvisionalMs + std::min(added_at_ms, kProvisionalSpanMs - 1);
-}
-
-constexpr int64_t time_of_addition(int64_t provisional_ms) {
-    return provisional_ms - kFirstProvisionalMs;
-}
-
-constexpr bool marks_overwrite(int64_t stored_ms) {
-    return stored_ms / kProvisionalSpanMs == kFirstOverwriteMs / kProvisionalSpanMs;
-}
+using AdditionMark = ExpiryRange<0>;   // a provisional expiry: the time of the addition
+using OverwriteMark = ExpiryRange<1>;  // the SET's expiry, counted from kNoExpiry
+using EndMark = ExpiryRange<2>;        // when the key ended
 
 /// An expiry after the year 2526 gets no mark.
 constexpr int64_t expiry_of_overwrite(int64_t at_ms) {
-    return at_ms < kProvisionalSpanMs - 1 ? kFirstOverwriteMs + (at_ms - kNoExpiry) : at_ms;
-}
-
-constexpr bool marks_end(int64_t stored_ms) {
-    return stored_ms / kProvisionalSpanMs == kFirstEndMs / kProvisionalSpanMs;
-}
-
-constexpr int64_t mark_of_end(int64_t expired_at_ms) {
-    return kFirstEndMs + std::min(expired_at_ms, kProvisionalSpanMs - 1);
-}
-
-constexpr int64_t time_of_end(int64_t mark_ms) {
-    return mark_ms - kFirstEndMs;
+    return at_ms < kProvisionalSpanMs - 1 ? OverwriteMark::kFirstMs + (at_ms - kNoExpiry) : at_ms;
 }
 
 /// The expiry that commands see.
 constexpr int64_t shown_expiry(int64_t stored_ms) {
     if (stored_ms < kFirstProvisionalMs) return stored_ms;
-    if (marks_overwrite(stored_ms)) return kNoExpiry + (stored_ms - kFirstOverwriteMs);
-    return is_provisional(stored_ms) || marks_end(stored_ms) ? kNoExpiry : stored_ms;
+    if (OverwriteMark::has(stored_ms)) return kNoExpiry + OverwriteMark::decode(stored_ms);
+    return AdditionMark::has(stored_ms) || EndMark::has(stored_ms) ? kNoExpiry : stored_ms;
 }
 
 }  // namespace torc

@@ -29,8 +29,9 @@ struct ProvisionalExpiry : ThreeReplicas {
         replica.cell = out;
     }
     static bool has_provisional_expiry(const TestReplica& replica) {
-        return std::ranges::any_of(decode_valid_cell(replica.cell).expiries,
-                                   [](const ExpirySibling& expiry) { return is_provisional(expiry.at_ms); });
+        return std::ranges::any_of(decode_valid_cell(replica.cell).expiries, [](const ExpirySibling& expiry) {
+            return AdditionMark::has(expiry.at_ms);
+        });
     }
     void add_blindly_and_merge() {
         clock = Stamp{kAddedMs} << 16;
@@ -117,13 +118,13 @@ TEST_F(ProvisionalExpiry, ItsHyperLogLogShowsUnitedWithTheOrdinaryOne) {
 }
 
 TEST_F(ProvisionalExpiry, CannotBeSetByAClient) {
-    for (const int64_t at_ms : {kFirstProvisionalMs, kFirstOverwriteMs - 1, kFirstEndMs - 1,
-                                kFirstEndMs + kProvisionalSpanMs - 1}) {
+    for (const int64_t at_ms : {kFirstProvisionalMs, OverwriteMark::kFirstMs - 1, EndMark::kFirstMs - 1,
+                                EndMark::kFirstMs + kProvisionalSpanMs - 1}) {
         a.set("v", at_ms);
         EXPECT_EQ(a.view().expire_at_ms(), kFirstProvisionalMs - 1);
     }
-    a.set("v", kFirstEndMs + kProvisionalSpanMs);
-    EXPECT_EQ(a.view().expire_at_ms(), kFirstEndMs + kProvisionalSpanMs);
+    a.set("v", EndMark::kFirstMs + kProvisionalSpanMs);
+    EXPECT_EQ(a.view().expire_at_ms(), EndMark::kFirstMs + kProvisionalSpanMs);
 }
 
 /// `b` sets the key without a copy of it.
