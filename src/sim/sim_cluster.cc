@@ -157,9 +157,7 @@ void SimCluster::stop(unsigned index) {
     SimProcess& process = *machines_[index]->process;
     say(fmt::format("machine {} gets SIGTERM", index));
     process.terminate([this, index, alive = std::weak_ptr(process.lives())] {
-        events.after(0, [this, index, alive] {
-            if (!alive.expired()) crash(index);
-        });
+        events.after(0, while_alive(alive, [this, index] { crash(index); }));
     });
 }
 

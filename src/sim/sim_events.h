@@ -5,10 +5,19 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <utility>
 #include <vector>
 
 namespace torc {
+
+/// Returns a task that does nothing once `alive` has expired.
+template <class Task>
+auto while_alive(std::weak_ptr<bool> alive, Task task) {
+    return [alive = std::move(alive), task = std::move(task)] {
+        if (!alive.expired()) task();
+    };
+}
 
 class SimEvents {
   public:

@@ -317,9 +317,7 @@ void SimLoop::wake_within(int64_t ms) {
     const int64_t now_us = net_.events().now_us(), us = std::max<int64_t>(ms, 1) * 1000;
     if (wake_us_ > now_us && wake_us_ <= now_us + us + 1000) return;
     wake_us_ = now_us + us;
-    net_.events().after(us, [alive = std::weak_ptr(alive_), this] {
-        if (!alive.expired()) want_turn();
-    });
+    net_.events().after(us, while_alive(alive_, [this] { want_turn(); }));
 }
 
 void SimLoop::run_blocking(std::function<void()> task) {
@@ -341,12 +339,7 @@ void SimLoop::run_blocking(std::function<void()> task) {
 void SimLoop::want_turn() {
     if (std::exchange(turn_wanted_, true)) return;
     // A loop needs a moment to wake up.
-    net_.events().after(5, [alive = std::weak_ptr(alive_), this] {
-        if (alive.expired()) return;
-        runner_([alive, this] {
-            if (!alive.expired()) turn();
-        });
-    });
+    net_.events().after(5, while_alive(alive_, [this] { runner_(while_alive(alive_, [this] { turn(); })); }));
 }
 
 void SimLoop::turn() {

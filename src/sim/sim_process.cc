@@ -30,9 +30,7 @@ SimSession::~SimSession() {
 }
 
 void SimSession::wake() {
-    loop_.post([this, alive = std::weak_ptr(alive_)] {
-        if (!alive.expired()) client_->resume();
-    });
+    loop_.post(while_alive(alive_, [this] { client_->resume(); }));
 }
 
 void SimSession::send() {
@@ -98,10 +96,8 @@ Result<void> SimProcess::start() {
     node_->on_sync_wanted([this] { sync(); });
     setting_.net.set_station(setting_.machine, this);
     control.start(*control_loop_.bus_dialer(), control_loop_);
-    setting_.net.events().after(setting_.load_after_us, [this, alive = std::weak_ptr(alive_)] {
-        if (alive.expired()) return;
-        run([this] { (void)node_->load(); });
-    });
+    setting_.net.events().after(setting_.load_after_us,
+                                while_alive(alive_, [this] { run([this] { (void)node_->load(); }); }));
     every(kControlTickUs, [&control] { control.on_tick(); });
     for (const auto& each : workers_)
         every(kTimerUs, [this, worker = each.get()] {
@@ -133,15 +129,12 @@ void SimProcess::keep_busy(int64_t us) {
 void SimProcess::run_when_free(std::function<void()> what) {
     const int64_t left_us = busy_until_us_ - setting_.net.events().now_us();
     if (left_us <= 0) return setting_.runner(std::move(what));
-    setting_.net.events().after(left_us, [this, alive = std::weak_ptr(alive_), what = std::move(what)] {
-        if (!alive.expired()) run_when_free(what);
-    });
+    setting_.net.events().after(left_us,
+                                while_alive(alive_, [this, what = std::move(what)] { run_when_free(what); }));
 }
 
 void SimProcess::run(std::function<void()> what) {
-    setting_.runner([alive = std::weak_ptr(alive_), what = std::move(what)] {
-        if (!alive.expired()) what();
-    });
+    setting_.runner(while_alive(alive_, std::move(what)));
 }
 
 void SimProcess::every(int64_t us, std::function<void()> what) {
