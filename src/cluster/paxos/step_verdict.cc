@@ -122,8 +122,7 @@ StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {
     if (ring.coordinators == step.coordinators)
         return done(step.coordinators == Coordinators::one ? "one node coordinates" : "all nodes coordinate");
     if (ring.move) return refused("a move is under way; finish or abort it first", false);
-    RingState next = ring;
-    ++next.epoch;
+    RingState next = next_epoch(ring);
     next.coordinators = step.coordinators;
     return {StepVerdict::Kind::possible, std::move(next), {}, false};
 }
@@ -134,8 +133,7 @@ StepVerdict judge_switch(const RingState& ring, NodeId coordinator) {
     if (ring.mode() != RingMode::undecided)
         return refused("the ring can no longer switch to one coordinator by itself", true);
     if (ring.regroups_with(Coordinators::one)) return refused(std::string(kNeedsLevelSwitch), true);
-    RingState next = ring;
-    ++next.epoch;
+    RingState next = next_epoch(ring);
     next.coordinators = Coordinators::one;
     if (const auto preferred = make_first_owner(next, coordinator)) next.tokens = preferred->tokens;
     return {StepVerdict::Kind::possible, std::move(next), {}, false};

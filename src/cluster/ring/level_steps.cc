@@ -41,8 +41,7 @@ RingState found_linearizable_ring(uint64_t cluster_id, uint32_t replication_fact
 Result<RingState> make_move_joint(const RingState& ring) {
     if (!ring.move) return fail(ErrorKind::refused, "no node is joining or leaving");
     if (ring.linearizable.empty()) return fail(ErrorKind::refused, "the ring has no linearizable keys");
-    RingState next = ring;
-    ++next.epoch;
+    RingState next = next_epoch(ring);
     next.move->is_joint = true;
     return next;
 }
@@ -72,8 +71,7 @@ Result<RingState> begin_level_switch(const RingState& ring, const LevelSwitch& w
     if (ring.members.empty()) return fail(ErrorKind::refused, "there is no ring yet");
     if (ring.move) return fail(ErrorKind::refused, ring.move->describe());
     if (ring.is_switching()) return fail(ErrorKind::refused, ring.describe_switch());
-    RingState next = ring;
-    ++next.epoch;
+    RingState next = next_epoch(ring);
     next.level_switch = wanted;
     return next;
 }
@@ -94,8 +92,7 @@ Result<RingState> finish_level_switch(const RingState& ring, int64_t now_ms) {
 
 Result<RingState> abort_level_switch(const RingState& ring) {
     if (!ring.level_switch) return fail(ErrorKind::refused, "no keys are changing their level");
-    RingState next = ring;
-    ++next.epoch;
+    RingState next = next_epoch(ring);
     next.level_switch.reset();
     return next;
 }

@@ -72,12 +72,6 @@ std::vector<Token> hand_over(std::vector<Token> tokens, NodeId from, NodeId to) 
     return tokens;
 }
 
-RingState next_epoch(const RingState& ring) {
-    RingState next = ring;
-    ++next.epoch;
-    return next;
-}
-
 /// Without its move and without whoever came with it.
 void drop_move(RingState& ring) {
     if (ring.move->adds_owner()) drop_member(ring, ring.move->subject);
@@ -115,6 +109,11 @@ size_t max_replicas_during_move(const RingTable& table) {
 }
 
 }  // namespace
+
+RingState next_epoch(RingState ring) {
+    ++ring.epoch;
+    return ring;
+}
 
 RingState found_ring(uint64_t cluster_id, uint32_t replication_factor, const RingMember& founder,
                      Coordinators coordinators) {
