@@ -6,7 +6,7 @@
 #include "engine/all_shards_locked.h"
 #include "engine/index/record_ttl.h"
 #include "engine/log/record_heads.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "engine/store/checkpointer.h"
 #include "engine/store/defragmenter.h"
 #include "engine/store/log_base.h"
@@ -52,7 +52,7 @@ static_assert(cursor_of(kSlots - 1, HashIndex::kEndPosition - 1) < (1ULL << 53))
 
 Result<void> open_tables(StoreIndex& index, Disk& disk, const Store::Options& options,
                          RecoveryReport& report) {
-    SegmentSetWriter& set = SegmentSetWriter::of(*index.segments);
+    SegmentSet& set = *index.segments;
     return index.tables.open(
         disk,
         {.directory = options.directory, .directory_id = set.directory_id(), .hash_seed = index.hash_seed},
@@ -279,7 +279,7 @@ Result<RecoveryReport> Store::load() {
         index_->logged_physical[i] = report->databases[i];
     }
     if (options_.all_types) {
-        const auto admitted = SegmentSetWriter::of(*index_->segments).admit_all_types();
+        const auto admitted = index_->segments->admit_all_types();
         if (!admitted) return fail(admitted.error());
         index_->admits_deltas = *admitted >= kManifestWithDeltas;
         index_->admits_key_deltas = *admitted > kManifestWithDeltas;
@@ -350,8 +350,7 @@ bool Store::log_enabled() const {
 }
 bool Store::is_durable(Lsn lsn) const {
     // A start discards the log until switching it on has ended.
-    return log_enabled() && !SegmentSetWriter::of(*index_->segments).is_manifest_frozen() &&
-           index_->log->synced_lsn() >= lsn;
+    return log_enabled() && !index_->segments->is_manifest_frozen() && index_->log->synced_lsn() >= lsn;
 }
 void Store::quiescent(unsigned thread) {
     index_->reclaimer.quiescent(thread);

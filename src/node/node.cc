@@ -19,7 +19,7 @@
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
 #include "engine/format/manifest.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "export/cluster_data.h"
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/cell_store.h"
@@ -536,8 +536,7 @@ Result<void> Node::open_cluster() {
     config.on_change("key-policy", [this] { return apply_key_policies(); });
     parts_->round_file = std::make_unique<RoundFile>(*core_);
     // Votes may use the reserve of a full disk, because nothing can be deleted without a leader.
-    parts_->promise_file =
-        std::make_unique<PromiseFile>(SegmentSetWriter::of(core_->store->segments()).disk(), directory);
+    parts_->promise_file = std::make_unique<PromiseFile>(core_->store->segments().disk(), directory);
     core_->promises = parts_->promise_file.get();
     core_->followers.attach(*core_->store, std::make_unique<CellSource>(*core_, parts_->faces.functions()));
     core_->tracking.is_on_cluster(core_->cluster->tracking_peers);

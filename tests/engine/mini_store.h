@@ -16,7 +16,7 @@
 #include "base/hashing/hash.h"
 #include "engine/index/live_index.h"
 #include "engine/log/log.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "engine/maintenance/compaction.h"
 #include "sim/sim_clock.h"
 #include "sim/sim_disk.h"
@@ -158,7 +158,7 @@ class MiniStore final : public LiveIndex {
     /// The sealed segment that holds these bytes.
     std::string path_holding(const std::string& bytes) const {
         for (const auto& info : set_->list()) {
-            const std::string path = SegmentSetWriter::of(*set_).segment_path(info.id);
+            const std::string path = set_->segment_path(info.id);
             if (info.sealed && read_file(disk_, path)->find(bytes) != std::string::npos) return path;
         }
         ADD_FAILURE() << "no segment holds " << bytes;

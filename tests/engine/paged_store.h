@@ -157,7 +157,7 @@ class PagedStore {
     };
     /// The delta records in the directory, in the order of the log.
     std::vector<Found> deltas() {
-        auto& segments = SegmentSetWriter::of(store->segments());
+        auto& segments = store->segments();
         std::vector<Found> found;
         for (const SegmentInfo& info : segments.list()) {
             const auto file = segments.segment(info.id).value();

@@ -12,7 +12,7 @@
 #include "base/hashing/hash.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "sim/sim_disk.h"
 
 namespace torc {
@@ -29,7 +29,7 @@ class TestDirectory {
         set = std::move(*opened);
     }
     void close() { set.reset(); }
-    SegmentSetWriter& writer() { return SegmentSetWriter::of(*set); }
+    SegmentSet& writer() { return *set; }
 
     static SlotId slot_of(const std::string& key) { return static_cast<SlotId>(hash64(key, 7) % kSlots); }
     uint64_t hash_of(const std::string& key) const { return hash64(key, set->hash_seed()); }

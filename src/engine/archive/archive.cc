@@ -46,7 +46,7 @@ std::string archive_folder(const std::string& data_directory, uint64_t chain_id)
 }
 
 Archive::Archive(SegmentSet& segments, Log& log, NodeHistory identity)
-    : segments_(SegmentSetWriter::of(segments)),
+    : segments_(segments),
       log_(log),
       disk_(segments_.disk()),
       path_(path_in(segments.directory(), kArchiveName)),

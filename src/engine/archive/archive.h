@@ -21,7 +21,7 @@
 #include "base/result.h"
 #include "engine/archive/node_history.h"
 #include "engine/log/log.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 
 namespace torc {
 
@@ -84,7 +84,7 @@ class Archive {
     /// Removes all files that no chain names. Errors only leave files for the next call.
     void remove_unnamed();
 
-    SegmentSetWriter& segments_;
+    SegmentSet& segments_;
     Log& log_;
     Disk& disk_;
     const std::string path_;

@@ -11,7 +11,7 @@
 #include "engine/format/page_positions.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 
 namespace torc {
 namespace {
@@ -42,7 +42,7 @@ bool apply_delta_range(ReplayedPage& page, const DeltaReader::Range& range) {
 class PageReplay {
   public:
     PageReplay(SegmentSet& segments, const RedoPlan& plan)
-        : segments_(SegmentSetWriter::of(segments)), plan_(plan), pages_(plan.pages.size()) {}
+        : segments_(segments), plan_(plan), pages_(plan.pages.size()) {}
 
     Result<std::vector<ReplayedPage>> run() {
         if (auto read = read_images(); !read) return fail(read.error());
@@ -161,7 +161,7 @@ class PageReplay {
         return std::ranges::any_of(targets_, is_changed);
     }
 
-    SegmentSetWriter& segments_;
+    SegmentSet& segments_;
     const RedoPlan& plan_;
     std::vector<ReplayedPage> pages_;
     PagePositions by_name_;  // the pages whose image was read

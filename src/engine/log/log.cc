@@ -25,7 +25,7 @@
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
 #include "engine/log/log_buffer.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 
 namespace torc {
 namespace {
@@ -73,7 +73,7 @@ Result<void> copy_file(const File& from, File& to, uint64_t bytes) {
 }
 
 /// After the disk has refused a write: true if its free space doesn't explain that, as with a quota.
-bool claims_room(SegmentSetWriter& set) {
+bool claims_room(SegmentSet& set) {
     constexpr uint64_t kMoreThanReserveBytes = 8 << 20;
     return set.disk().free_bytes(set.directory()).value_or(UINT64_MAX) > kMoreThanReserveBytes;
 }
@@ -91,7 +91,7 @@ std::vector<Unsynced> unsynced_segments(SpinLock& lock, const auto& segments) {
 
 /// Writes the segment's written bytes to a new file that takes the old one's name, so that all addresses stay
 /// what they are. What was not synced before is verified first.
-Result<std::shared_ptr<File>> rewrite(SegmentSetWriter& set, const Unsynced& unsynced) {
+Result<std::shared_ptr<File>> rewrite(SegmentSet& set, const Unsynced& unsynced) {
     const uint64_t id = unsynced.segment->ticket.id;
     const std::string path = set.segment_path(id);
     auto scan = scan_segment(*unsynced.file, set.directory_id(), set.hash_seed(), unsynced.written,
@@ -125,10 +125,10 @@ Result<std::shared_ptr<File>> rewrite(SegmentSetWriter& set, const Unsynced& uns
 }  // namespace
 
 struct Log::Core {
-    Core(SegmentSetWriter& set, const Clock& time, const Options& wanted)
+    Core(SegmentSet& set, const Clock& time, const Options& wanted)
         : segments(set), clock(time), options(wanted), refusals(clock), unsafe(clock), unsealable(clock) {}
 
-    SegmentSetWriter& segments;
+    SegmentSet& segments;
     const Clock& clock;
     const Options options;
     std::function<void()> on_progress;
@@ -184,7 +184,7 @@ Log::~Log() = default;
 Result<std::unique_ptr<Log>> Log::open(SegmentSet& segments, const Clock& clock, Lsn first,
                                        const Options& options) {
     std::unique_ptr<Log> log(new Log());
-    log->core_ = std::make_unique<Core>(SegmentSetWriter::of(segments), clock, options);
+    log->core_ = std::make_unique<Core>(segments, clock, options);
     log->buffer_limit_ = options.buffer_bytes;
     Core& core = *log->core_;
     // Never behind the clock's present, so that LSNs of one run don't depend on who appends first.

@@ -16,7 +16,7 @@
 // data. What frees space, deletions among it, is appended regardless.
 //
 // A segment is sealed in the background (background_step): synced, its hint file written, the manifest
-// replaced (segment_set_writer.h).
+// replaced (segment_set.h).
 #pragma once
 
 #include <atomic>

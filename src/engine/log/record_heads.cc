@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "engine/format/record_codec.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 
 namespace torc {
 namespace {
@@ -46,7 +46,7 @@ ParsedHead parse_head(const File& file, uint64_t offset, std::string_view bytes,
 }  // namespace
 
 LogSnapshot::LogSnapshot(SegmentSet& segments, std::span<const LogAddress> addresses)
-    : files_(&SegmentSetWriter::of(segments)) {
+    : files_(&segments) {
     for (const LogAddress address : addresses) keep(address);
 }
 

@@ -17,8 +17,6 @@
 
 namespace torc {
 
-class SegmentSetWriter;
-
 /// The views are valid during the call that shows them.
 struct RecordHead {
     std::string_view key;
@@ -54,7 +52,7 @@ class LogSnapshot {
     };
     const Segment* segment_of(LogAddress address) const;
 
-    const SegmentSetWriter* files_;
+    const SegmentSet* files_;
     std::vector<Segment> segments_;  // by place
 };
 

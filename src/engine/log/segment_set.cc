@@ -18,7 +18,6 @@
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
 #include "engine/log/recovery.h"
-#include "engine/log/segment_set_writer.h"
 #include "engine/table/table_format.h"
 
 namespace torc {
@@ -85,15 +84,15 @@ Result<std::unique_ptr<SegmentSet>> SegmentSet::open(Disk& disk, const std::stri
     if (!manifest) return fail(manifest.error());
     names = disk.list(directory);
     if (!names) return fail(names.error());
-    auto set = std::make_unique<SegmentSetWriter>(disk, directory, std::move(*lock), std::move(*manifest));
+    auto set = std::make_unique<SegmentSet>(disk, directory, std::move(*lock), std::move(*manifest));
     if (auto loaded = set->load(*names); !loaded) return fail(loaded.error());
     // A start writes some small files, not all of them through this set.
     if (const auto free = disk.free_bytes(directory); free && *free < kRoomToStart) set->disk().release();
     return set;
 }
 
-SegmentSetWriter::SegmentSetWriter(Disk& disk, std::string directory, std::unique_ptr<DirectoryLock> lock,
-                                   Manifest manifest)
+SegmentSet::SegmentSet(Disk& disk, std::string directory, std::unique_ptr<DirectoryLock> lock,
+                       Manifest manifest)
     : disk_(disk, directory),
       directory_(std::move(directory)),
       lock_(std::move(lock)),
@@ -101,17 +100,17 @@ SegmentSetWriter::SegmentSetWriter(Disk& disk, std::string directory, std::uniqu
       hash_seed_(manifest.hash_seed),
       manifest_(std::move(manifest)) {}
 
-std::string SegmentSetWriter::segment_path(uint64_t id) const {
+std::string SegmentSet::segment_path(uint64_t id) const {
     return path_in(directory_, segment_file_name(id));
 }
 
-std::string SegmentSetWriter::hint_path(uint64_t id) const {
+std::string SegmentSet::hint_path(uint64_t id) const {
     return path_in(directory_, hint_file_name(id));
 }
 
 // ---- opening
 
-Result<void> SegmentSetWriter::load(const std::vector<std::string>& names) {
+Result<void> SegmentSet::load(const std::vector<std::string>& names) {
     table_.set_next_id(manifest_.next_segment_id);
     for (const std::string& name : names)
         if (const auto id = gone_id_of(name)) gone_.push_back(*id);
@@ -147,7 +146,7 @@ Result<void> SegmentSetWriter::load(const std::vector<std::string>& names) {
     return stored || stored.error().kind == ErrorKind::no_space ? Result<void>{} : stored;
 }
 
-Result<void> SegmentSetWriter::load_listed(const ManifestSegment& listed) {
+Result<void> SegmentSet::load_listed(const ManifestSegment& listed) {
     TableSegment segment;
     segment.ticket = table_.reserve_for(listed.id, listed.bytes, listed.origin);
     segment.bytes = listed.bytes;
@@ -165,7 +164,7 @@ Result<void> SegmentSetWriter::load_listed(const ManifestSegment& listed) {
     return {};
 }
 
-Result<bool> SegmentSetWriter::load_unlisted(uint64_t id) {
+Result<bool> SegmentSet::load_unlisted(uint64_t id) {
     if (id < manifest_.log_tail_id) return false;
     auto file = disk_.open(segment_path(id), true);
     if (!file) return fail(file.error());
@@ -186,9 +185,9 @@ Result<bool> SegmentSetWriter::load_unlisted(uint64_t id) {
     return true;
 }
 
-Result<RecoveryReport> SegmentSetWriter::recover(const std::function<void(SlotId, SpaceId, uint64_t)>& expected,
-                                                 const std::function<void(const RecoveredKey&)>& on_key,
-                                                 const std::function<void(double)>& progress) {
+Result<RecoveryReport> SegmentSet::recover(const std::function<void(SlotId, SpaceId, uint64_t)>& expected,
+                                           const std::function<void(const RecoveredKey&)>& on_key,
+                                           const std::function<void(double)>& progress) {
     const std::lock_guard guard(change_mutex_);
     auto report = Recovery(disk_, directory_, manifest_, table_)
                       .run(unsealed_log_segments(), expected, on_key, progress);
@@ -209,16 +208,16 @@ Result<RecoveryReport> SegmentSetWriter::recover(const std::function<void(SlotId
 
 // ---- reading
 
-Result<StoredRecord> SegmentSetWriter::read(LogAddress address, uint32_t size_hint) const {
+Result<StoredRecord> SegmentSet::read(LogAddress address, uint32_t size_hint) const {
     return read(address, size_hint, true);
 }
 
-Result<StoredRecord> SegmentSetWriter::read_cached(LogAddress address, uint32_t size_hint) const {
+Result<StoredRecord> SegmentSet::read_cached(LogAddress address, uint32_t size_hint) const {
     constexpr uint32_t kSmallGuess = 1024;  // a second read of cached bytes is cheap
     return read(address, size_hint != 0 ? size_hint : kSmallGuess, false);
 }
 
-void SegmentSetWriter::will_read(LogAddress address) const {
+void SegmentSet::will_read(LogAddress address) const {
     constexpr uint64_t kLikelyBytes = 1024;
     TableSegment segment;
     if (!table_.find_place(address.place(), segment) || !segment.file) return;
@@ -226,7 +225,7 @@ void SegmentSetWriter::will_read(LogAddress address) const {
                             kLikelyBytes);
 }
 
-Result<StoredRecord> SegmentSetWriter::read(LogAddress address, uint32_t size_hint, bool may_wait) const {
+Result<StoredRecord> SegmentSet::read(LogAddress address, uint32_t size_hint, bool may_wait) const {
     constexpr size_t kGuess = 4096;
     constexpr uint64_t kMostWithoutWaiting = 64 << 10;
     TableSegment segment;
@@ -293,33 +292,33 @@ Result<StoredRecord> SegmentSetWriter::read(LogAddress address, uint32_t size_hi
     return stored;
 }
 
-std::vector<SegmentInfo> SegmentSetWriter::list() const {
+std::vector<SegmentInfo> SegmentSet::list() const {
     std::vector<SegmentInfo> infos;
     for (const TableSegment& segment : table_.all())
         infos.push_back(info_of(segment, table_.live_bytes(segment.ticket)));
     return infos;
 }
 
-uint64_t SegmentSetWriter::total_bytes() const {
+uint64_t SegmentSet::total_bytes() const {
     uint64_t sum = 0;
     for (const TableSegment& segment : table_.all()) sum += segment.bytes;
     return sum;
 }
 
-uint64_t SegmentSetWriter::live_bytes() const {
+uint64_t SegmentSet::live_bytes() const {
     uint64_t sum = 0;
     for (const TableSegment& segment : table_.all()) sum += table_.live_bytes(segment.ticket);
     return sum;
 }
 
-Result<std::shared_ptr<File>> SegmentSetWriter::segment(uint64_t id) const {
+Result<std::shared_ptr<File>> SegmentSet::segment(uint64_t id) const {
     TableSegment segment;
     if (!table_.find(id, segment) || !segment.file)
         return fail(ErrorKind::not_found, fmt::format("{} is missing", segment_path(id)));
     return segment.file;
 }
 
-Result<std::shared_ptr<HintFile>> SegmentSetWriter::hints(uint64_t id) const {
+Result<std::shared_ptr<HintFile>> SegmentSet::hints(uint64_t id) const {
     TableSegment segment;
     if (!table_.find(id, segment) || !segment.sealed)
         return fail(ErrorKind::not_found, fmt::format("{} isn't sealed", segment_path(id)));
@@ -331,14 +330,14 @@ Result<std::shared_ptr<HintFile>> SegmentSetWriter::hints(uint64_t id) const {
     return hints;
 }
 
-LogAddress SegmentSetWriter::address_of(uint64_t id, uint64_t offset) const {
+LogAddress SegmentSet::address_of(uint64_t id, uint64_t offset) const {
     TableSegment segment;
     TORC_CHECK(table_.find(id, segment));
     return LogAddress::of(segment.ticket.place, offset);
 }
 
-bool SegmentSetWriter::may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
-                                      std::span<const uint64_t> except) const {
+bool SegmentSet::may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
+                                std::span<const uint64_t> except) const {
     for (const TableSegment& segment : table_.all()) {
         const uint64_t id = segment.ticket.id;
         if (contains(except, id) || segment.lowest_lsn >= lsn) continue;
@@ -355,7 +354,7 @@ bool SegmentSetWriter::may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2
     return false;
 }
 
-bool SegmentSetWriter::may_hold_older(Lsn lsn, std::span<const uint64_t> except) const {
+bool SegmentSet::may_hold_older(Lsn lsn, std::span<const uint64_t> except) const {
     const std::vector<TableSegment> all = table_.all();
     return std::any_of(all.begin(), all.end(), [&](const TableSegment& segment) {
         return !contains(except, segment.ticket.id) && segment.lowest_lsn != 0 && segment.lowest_lsn < lsn;
@@ -364,18 +363,18 @@ bool SegmentSetWriter::may_hold_older(Lsn lsn, std::span<const uint64_t> except)
 
 // ---- the writing side
 
-void SegmentSetWriter::adopt(const SegmentTicket& ticket, std::shared_ptr<File> file) {
+void SegmentSet::adopt(const SegmentTicket& ticket, std::shared_ptr<File> file) {
     TableSegment segment;
     segment.ticket = ticket;
     segment.file = std::move(file);
     table_.insert(std::move(segment));
 }
 
-void SegmentSetWriter::exchange_file(uint64_t id, std::shared_ptr<File> file) {
+void SegmentSet::exchange_file(uint64_t id, std::shared_ptr<File> file) {
     table_.update(id, [&](TableSegment& it) { it.file = std::move(file); });
 }
 
-void SegmentSetWriter::note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn, Lsn highest_lsn) {
+void SegmentSet::note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn, Lsn highest_lsn) {
     table_.update(id, [&](TableSegment& it) {
         it.bytes = bytes;
         it.lowest_lsn = lowest_lsn;
@@ -383,7 +382,7 @@ void SegmentSetWriter::note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn,
     });
 }
 
-std::vector<uint64_t> SegmentSetWriter::unsealed_log_segments() const {
+std::vector<uint64_t> SegmentSet::unsealed_log_segments() const {
     std::vector<TableSegment> segments = table_.all();
     std::erase_if(segments, [](const TableSegment& segment) {
         return segment.sealed || segment.ticket.origin != format::SegmentOrigin::log;
@@ -393,7 +392,7 @@ std::vector<uint64_t> SegmentSetWriter::unsealed_log_segments() const {
     return ids;
 }
 
-Result<SegmentScan> SegmentSetWriter::close_segment(const TableSegment& segment) {
+Result<SegmentScan> SegmentSet::close_segment(const TableSegment& segment) {
     const uint64_t id = segment.ticket.id;
     const auto size = segment.file->size();
     if (!size) return fail(size.error());
@@ -416,7 +415,7 @@ Result<SegmentScan> SegmentSetWriter::close_segment(const TableSegment& segment)
     return scan;
 }
 
-Result<void> SegmentSetWriter::seal(uint64_t id) {
+Result<void> SegmentSet::seal(uint64_t id) {
     TableSegment segment;
     if (!table_.find(id, segment) || !segment.file)
         return fail(ErrorKind::not_found, fmt::format("{} is missing", segment_path(id)));
@@ -446,7 +445,7 @@ Result<void> SegmentSetWriter::seal(uint64_t id) {
     return stored;
 }
 
-Result<SegmentInfo> SegmentSetWriter::finish(uint64_t id) {
+Result<SegmentInfo> SegmentSet::finish(uint64_t id) {
     TableSegment segment;
     if (!table_.find(id, segment) || !segment.file)
         return fail(ErrorKind::not_found, fmt::format("{} is missing", segment_path(id)));
@@ -463,7 +462,7 @@ Result<SegmentInfo> SegmentSetWriter::finish(uint64_t id) {
     return info_of(segment, table_.live_bytes(segment.ticket));
 }
 
-Result<void> SegmentSetWriter::replace(std::span<const uint64_t> sources, std::span<const uint64_t> outputs) {
+Result<void> SegmentSet::replace(std::span<const uint64_t> sources, std::span<const uint64_t> outputs) {
     const std::lock_guard guard(change_mutex_);
     if (is_frozen_) return fail(ErrorKind::busy, "segments are kept until the log is switched on");
     Manifest next = manifest_;
@@ -490,7 +489,7 @@ Result<void> SegmentSetWriter::replace(std::span<const uint64_t> sources, std::s
 }
 
 /// A new name for the hint file takes no room, and says that the segment isn't missed.
-Result<void> SegmentSetWriter::remove_unlisted(std::span<const uint64_t> ids) {
+Result<void> SegmentSet::remove_unlisted(std::span<const uint64_t> ids) {
     for (const uint64_t id : ids) {
         const std::string gone = path_in(directory_, gone_file_name(id));
         if (disk_.exists(gone)) continue;
@@ -511,7 +510,7 @@ Result<void> SegmentSetWriter::remove_unlisted(std::span<const uint64_t> ids) {
     return {};
 }
 
-Result<void> SegmentSetWriter::discard(uint64_t id) {
+Result<void> SegmentSet::discard(uint64_t id) {
     const std::lock_guard guard(change_mutex_);
     if (manifest_uncertain_) {  // the file may be listed: first a manifest without it
         if (auto stored = store_locked(manifest_); !stored) return stored;
@@ -519,21 +518,21 @@ Result<void> SegmentSetWriter::discard(uint64_t id) {
     return discard_locked(id);
 }
 
-Result<void> SegmentSetWriter::discard_locked(uint64_t id) {
+Result<void> SegmentSet::discard_locked(uint64_t id) {
     table_.erase(id);
     remove_files(id);
     return disk_.sync_directory(directory_);
 }
 
 /// What can't be removed now is removed as a leftover at the next start.
-void SegmentSetWriter::remove_files(uint64_t id) {
+void SegmentSet::remove_files(uint64_t id) {
     for (const std::string& path : {segment_path(id), hint_path(id)}) {
         if (!disk_.exists(path)) continue;
         if (auto removed = disk_.remove(path); !removed) log_warning("{}", removed.error().message);
     }
 }
 
-Manifest SegmentSetWriter::with_counters(Manifest manifest) const {
+Manifest SegmentSet::with_counters(Manifest manifest) const {
     manifest.next_segment_id = table_.next_id();
     manifest.log_tail_id = table_.log_tail_id();
     for (const ManifestSegment& segment : manifest.segments)
@@ -541,7 +540,7 @@ Manifest SegmentSetWriter::with_counters(Manifest manifest) const {
     return manifest;
 }
 
-Result<void> SegmentSetWriter::store_locked(Manifest next) {
+Result<void> SegmentSet::store_locked(Manifest next) {
     next = with_counters(std::move(next));
     if (!is_frozen_ || manifest_uncertain_) {
         if (auto written = write_locked(is_frozen_ ? frozen_ : next); !written) return written;
@@ -550,7 +549,7 @@ Result<void> SegmentSetWriter::store_locked(Manifest next) {
     return {};
 }
 
-Result<void> SegmentSetWriter::write_locked(const Manifest& manifest) {
+Result<void> SegmentSet::write_locked(const Manifest& manifest) {
     auto stored = store_manifest(disk_, directory_, manifest);
     manifest_uncertain_ = !stored;
     if (!stored) return stored;
@@ -561,7 +560,7 @@ Result<void> SegmentSetWriter::write_locked(const Manifest& manifest) {
     return {};
 }
 
-Result<void> SegmentSetWriter::freeze_manifest() {
+Result<void> SegmentSet::freeze_manifest() {
     const std::lock_guard guard(change_mutex_);
     if (!is_frozen_.exchange(true)) {
         frozen_ = manifest_;
@@ -571,14 +570,14 @@ Result<void> SegmentSetWriter::freeze_manifest() {
     return write_locked(frozen_);
 }
 
-Result<void> SegmentSetWriter::commit_manifest() {
+Result<void> SegmentSet::commit_manifest() {
     const std::lock_guard guard(change_mutex_);
     auto written = write_locked(with_counters(manifest_));
     if (written) is_frozen_ = false;
     return written;
 }
 
-Result<uint32_t> SegmentSetWriter::admit_all_types() {
+Result<uint32_t> SegmentSet::admit_all_types() {
     const std::lock_guard guard(change_mutex_);
     if (manifest_.version == kNewestManifest) return kNewestManifest;
     Manifest next = manifest_;
@@ -592,12 +591,12 @@ Result<uint32_t> SegmentSetWriter::admit_all_types() {
     return std::exchange(manifest_.version, kNewestManifest);
 }
 
-std::vector<ManifestTable> SegmentSetWriter::tables() {
+std::vector<ManifestTable> SegmentSet::tables() {
     const std::shared_lock guard(change_mutex_);
     return manifest_.tables;
 }
 
-Result<void> SegmentSetWriter::list_tables(std::span<const ManifestTable> tables) {
+Result<void> SegmentSet::list_tables(std::span<const ManifestTable> tables) {
     const std::lock_guard guard(change_mutex_);
     TORC_CHECK(manifest_.version == kNewestManifest);
     Manifest next = manifest_;
@@ -612,7 +611,7 @@ Result<void> SegmentSetWriter::list_tables(std::span<const ManifestTable> tables
     return store_locked(std::move(next));
 }
 
-std::shared_ptr<void> SegmentSetWriter::hold() {
+std::shared_ptr<void> SegmentSet::hold() {
     return std::make_shared<std::shared_lock<std::shared_mutex>>(change_mutex_);
 }
 

@@ -16,9 +16,7 @@
 #include "base/io/disk.h"
 #include "engine/format/address.h"
 #include "engine/format/format.h"
-#include "engine/format/address.h"
 #include "engine/format/hint_file.h"
-#include "engine/log/segment_set.h"
 
 namespace torc {
 

@@ -14,7 +14,7 @@
 #include "engine/format/manifest.h"
 #include "engine/format/own_files.h"
 #include "engine/format/segment_file.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "engine/table/table_format.h"
 
 namespace torc {
@@ -34,30 +34,11 @@ Result<void> sync_up_to(Log& log, Lsn end) {
     return fail(ErrorKind::refused, "backup: the log could not be written: " + log.state_message());
 }
 
-uint64_t unsealed_up_to(const SegmentSetWriter& segments, Lsn end) {
+uint64_t unsealed_up_to(const SegmentSet& segments, Lsn end) {
     const auto all = segments.list();
     return static_cast<uint64_t>(std::ranges::count_if(all, [&](const SegmentInfo& info) {
         return !info.sealed && info.lowest_lsn != 0 && info.lowest_lsn <= end;
     }));
-}
-
-/// Closes the active segment and seals everything up to there.
-Result<void> seal_all(const SegmentSetWriter& segments, Log& log) {
-    const Result<Lsn> rolled = log.roll();
-    if (!rolled) return fail(rolled.error());
-    const Lsn end = *rolled;
-    if (auto synced = sync_up_to(log, end); !synced) return synced;
-    uint64_t left = unsealed_up_to(segments, end);
-    for (int attempt = 0; left != 0; ++attempt) {
-        if (attempt == kSealAttempts)
-            return fail(ErrorKind::refused,
-                        "backup: a segment of the log can't be sealed: " + log.state_message());
-        log.background_step();
-        const uint64_t now = unsealed_up_to(segments, end);
-        if (now < left) attempt = -1;
-        left = now;
-    }
-    return {};
 }
 
 /// True for the names that backup_path() makes.
@@ -110,14 +91,28 @@ std::string folder_of(const std::string& path) {
 }  // namespace
 
 Result<void> seal_log(SegmentSet& segments, Log& log) {
-    return seal_all(SegmentSetWriter::of(segments), log);
+    const Result<Lsn> rolled = log.roll();
+    if (!rolled) return fail(rolled.error());
+    const Lsn end = *rolled;
+    if (auto synced = sync_up_to(log, end); !synced) return synced;
+    uint64_t left = unsealed_up_to(segments, end);
+    for (int attempt = 0; left != 0; ++attempt) {
+        if (attempt == kSealAttempts)
+            return fail(ErrorKind::refused,
+                        "backup: a segment of the log can't be sealed: " + log.state_message());
+        log.background_step();
+        const uint64_t now = unsealed_up_to(segments, end);
+        if (now < left) attempt = -1;
+        left = now;
+    }
+    return {};
 }
 
 Result<Manifest> present_manifest(SegmentSet& segments) {
-    Disk& disk = SegmentSetWriter::of(segments).disk();
+    Disk& disk = segments.disk();
     auto manifest = load_manifest(disk, segments.directory());
     if (!manifest) return manifest;
-    if (SegmentSetWriter::of(segments).is_manifest_frozen())
+    if (segments.is_manifest_frozen())
         return fail(ErrorKind::busy, "backup: the log is still being switched on");
     std::erase_if(manifest->segments, [&](const ManifestSegment& listed) {
         return disk.exists(path_in(segments.directory(), gone_file_name(listed.id)));
@@ -160,7 +155,7 @@ std::string backup_path(Disk& disk, const std::string& data_directory, int64_t w
 
 Result<std::unique_ptr<BackupJob>> BackupJob::begin(SegmentSet& segments, Log& log, const std::string& target,
                                                     std::span<const std::string_view> others) {
-    Disk& disk = SegmentSetWriter::of(segments).disk();
+    Disk& disk = segments.disk();
     if (disk.exists(target)) return fail(ErrorKind::exists, target + ": already exists");
     if (auto sealed = seal_log(segments, log); !sealed) return fail(sealed.error());
     if (auto made = disk.make_directory(folder_of(target)); !made) return fail(made.error());
@@ -174,7 +169,7 @@ Result<std::unique_ptr<BackupJob>> BackupJob::begin(SegmentSet& segments, Log& l
 }
 
 Result<void> BackupJob::link_all(SegmentSet& segments, std::span<const std::string_view> others) {
-    const auto held = SegmentSetWriter::of(segments).hold();
+    const auto held = segments.hold();
     if (auto made = disk_.make_directory(draft_); !made) return made;
     TORC_CRASH_POINT("backup.before_links");
     auto manifest = present_manifest(segments);

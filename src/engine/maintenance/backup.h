@@ -86,7 +86,7 @@ Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::strin
 /// Closes the active segment, and seals everything that the log has taken before the call. Thread rule: as
 /// for BackupJob::begin().
 Result<void> seal_log(SegmentSet& segments, Log& log);
-/// The manifest on disk, without the segments that are gone. The caller has SegmentSetWriter::hold().
+/// The manifest on disk, without the segments that are gone. The caller has SegmentSet::hold().
 Result<Manifest> present_manifest(SegmentSet& segments);
 
 }  // namespace torc

@@ -38,7 +38,7 @@ std::span<Entry> under_one_lock(std::span<Entry> entries, Belongs belongs) {
 }  // namespace
 
 struct Compaction::Job {
-    explicit Job(SegmentSetWriter& segments) : output(segments) {}
+    explicit Job(SegmentSet& segments) : output(segments) {}
 
     std::vector<SegmentInfo> sources;  // by address
     std::vector<uint64_t> source_ids;
@@ -64,7 +64,7 @@ struct Compaction::Job {
 };
 
 Compaction::Compaction(SegmentSet& segments, Log& log, LiveIndex& index, const Clock& clock)
-    : segments_(SegmentSetWriter::of(segments)), log_(log), index_(index), clock_(clock) {
+    : segments_(segments), log_(log), index_(index), clock_(clock) {
     for (const SegmentInfo& info : segments_.list()) first_new_id_ = std::max(first_new_id_, info.id + 1);
 }
 

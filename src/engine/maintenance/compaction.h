@@ -37,11 +37,11 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "engine/maintenance/compaction_output.h"
-#include "engine/maintenance/compaction_plan.h"
 #include "engine/index/live_index.h"
 #include "engine/log/log.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
+#include "engine/maintenance/compaction_output.h"
+#include "engine/maintenance/compaction_plan.h"
 
 namespace torc {
 
@@ -114,7 +114,7 @@ class Compaction {
     Result<Step> try_again(int64_t now_ns, const Error& error);
     uint64_t pinned_bytes(uint64_t id) const;
 
-    SegmentSetWriter& segments_;
+    SegmentSet& segments_;
     Log& log_;
     LiveIndex& index_;
     const Clock& clock_;

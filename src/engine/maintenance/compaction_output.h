@@ -14,7 +14,7 @@
 #include "base/io/disk.h"
 #include "base/result.h"
 #include "base/types.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 
 namespace torc {
 
@@ -26,7 +26,7 @@ class CompactionOutput {
         uint64_t offset = 0;
     };
 
-    explicit CompactionOutput(SegmentSetWriter& segments) : segments_(segments) {}
+    explicit CompactionOutput(SegmentSet& segments) : segments_(segments) {}
     CompactionOutput(const CompactionOutput&) = delete;
     CompactionOutput& operator=(const CompactionOutput&) = delete;
 
@@ -46,7 +46,7 @@ class CompactionOutput {
   private:
     Result<void> open_segment(uint64_t max_bytes);
 
-    SegmentSetWriter& segments_;
+    SegmentSet& segments_;
     std::vector<uint64_t> ids_;
     size_t finished_ = 0;
     std::shared_ptr<File> file_;

@@ -18,7 +18,7 @@ constexpr int64_t kNsBetweenRounds = 3600LL * 1'000'000'000;
 }  // namespace
 
 Scrubber::Scrubber(SegmentSet& segments, LiveIndex& index, const Clock& clock, Found found)
-    : segments_(SegmentSetWriter::of(segments)), index_(index), clock_(clock), found_(std::move(found)) {}
+    : segments_(segments), index_(index), clock_(clock), found_(std::move(found)) {}
 
 Scrubber::~Scrubber() = default;
 

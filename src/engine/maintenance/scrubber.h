@@ -16,9 +16,9 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "engine/index/live_index.h"
 #include "engine/format/segment_scanner.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/index/live_index.h"
+#include "engine/log/segment_set.h"
 #include "engine/maintenance/table_scrubber.h"
 
 namespace torc {
@@ -57,7 +57,7 @@ class Scrubber {
     Result<uint64_t> read_segment();
     Result<uint64_t> read_tables();
 
-    SegmentSetWriter& segments_;
+    SegmentSet& segments_;
     LiveIndex& index_;
     const Clock& clock_;
     const Found found_;

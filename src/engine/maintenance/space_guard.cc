@@ -22,7 +22,7 @@ constexpr int64_t kTrimPeriodNs = 20'000'000'000, kTrimNs = 3'000'000'000;
 }  // namespace
 
 SpaceGuard::SpaceGuard(SegmentSet& segments, Log& log, const Clock& clock)
-    : segments_(SegmentSetWriter::of(segments)), log_(log), clock_(clock), full_(clock) {
+    : segments_(segments), log_(log), clock_(clock), full_(clock) {
     last_total_ = measure().total;
     appended_before_period_ = last_appended_ = log_.appended_bytes();
     period_began_ns_ = clock_.monotonic_ns();

@@ -25,7 +25,7 @@
 #include "base/io/repeated_warning.h"
 #include "base/time.h"
 #include "engine/log/log.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "engine/maintenance/compaction_plan.h"
 
 namespace torc {
@@ -74,7 +74,7 @@ class SpaceGuard {
     void trim_slow_log(const Use& use, uint64_t appended, const CompactionLimits& configured);
     void keep_reserve(const CompactionLimits& configured);
 
-    SegmentSetWriter& segments_;
+    SegmentSet& segments_;
     Log& log_;
     const Clock& clock_;
     RepeatedWarning full_;

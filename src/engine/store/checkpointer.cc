@@ -6,7 +6,7 @@
 
 #include "base/prefetch.h"
 #include "engine/index/page_replay.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 
 namespace torc {
 namespace {
@@ -97,8 +97,7 @@ bool Checkpointer::sweep_some() {
 
 void Checkpointer::install_dirty(const RedoPage& wanted, Record* record, uint32_t link) {
     const SlotIndex w = index_.where(wanted.db, wanted.slot);
-    record->set_address(
-        SegmentSetWriter::of(*index_.segments).address_of(wanted.image_segment, wanted.image_offset));
+    record->set_address(index_.segments->address_of(wanted.image_segment, wanted.image_offset));
     record->set_access(records_.fresh_access(index_.clock.wall_ms()));
     index_.segments->add_live(record->address(), wanted.image_bytes);
     index_.insert_resident(w, wanted.hash, record);

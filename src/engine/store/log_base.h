@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/io/log.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "engine/store/store_index.h"
 #include "engine/tier/table_merger.h"
 
@@ -27,7 +27,7 @@ namespace torc {
 
 class LogBase {
   public:
-    explicit LogBase(StoreIndex& index) : index_(index), segments_(SegmentSetWriter::of(*index.segments)) {}
+    explicit LogBase(StoreIndex& index) : index_(index), segments_(*index.segments) {}
 
     /// Call it first. Blocks on the disk.
     Result<void> keep_previous_save() {
@@ -187,7 +187,7 @@ class LogBase {
     }
 
     StoreIndex& index_;
-    SegmentSetWriter& segments_;
+    SegmentSet& segments_;
     bool everything_ = false;  // also what has a place in the log already
     LogBatch batch_;
     std::vector<ColdCopy> cold_;  // of one bucket

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "engine/format/segment_file.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 
 namespace torc {
 namespace {
@@ -66,7 +66,7 @@ class RecordsAhead {
 }  // namespace
 
 bool Warmer::warm_step(unsigned budget, WorthMemory is_worth) {
-    auto& set = SegmentSetWriter::of(*index_.segments);
+    auto& set = *index_.segments;
     if (!keys_at_start_) {
         keys_at_start_ = records_.stats().keys;
         segments_ = set.list();
@@ -131,7 +131,7 @@ RecordView Warmer::with_deltas(RecordView image, const KeyRef& key) const {
 }
 
 void Warmer::visit_stored(const VisitStored& visit) {
-    auto& set = SegmentSetWriter::of(*index_.segments);
+    auto& set = *index_.segments;
     std::vector<SegmentInfo> segments = set.list();
     std::ranges::sort(segments, std::greater(), &SegmentInfo::highest_lsn);
     RecordsAhead ahead;

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/crash_point.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 
 namespace torc {
 namespace {
@@ -62,7 +62,7 @@ Result<void> MergeJob::write() {
         if (merges_.empty()) end();
         return {};
     }
-    const uint64_t id = SegmentSetWriter::of(context_.segments).new_table_id();
+    const uint64_t id = context_.segments.new_table_id();
     merges_.push_back(
         std::make_unique<ShardMerge>(context_, shards_[next_shard_++], id, terms_.skips_unreadable));
     room_checked_at_ = 0;
@@ -84,7 +84,7 @@ Result<void> MergeJob::commit() {
     for (const auto& merge : merges_) listings.push_back(merge->listing());
     may_be_listed_ = true;
     TORC_CRASH_POINT("merge.before_manifest");
-    if (auto listed = SegmentSetWriter::of(context_.segments).list_tables(listings); !listed) return listed;
+    if (auto listed = context_.segments.list_tables(listings); !listed) return listed;
     TORC_CRASH_POINT("merge.after_manifest");
     listed_ = std::move(listings);
     for (const auto& merge : merges_) merge->install();

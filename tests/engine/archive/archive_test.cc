@@ -8,7 +8,7 @@
 #include "engine/check/directory_check.h"
 #include "engine/check/directory_files.h"
 #include "engine/check/directory_repair.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "tests/engine/archive/archived_store.h"
 
 namespace torc {
@@ -130,7 +130,7 @@ TEST_F(ArchiveTest, AChainEndsAtALostRecord) {
     const uint64_t id = node.chain().id;
     node.write("second");
     node.store.log().flush();
-    const uint64_t active = SegmentSetWriter::of(node.store.set()).unsealed_log_segments().back();
+    const uint64_t active = node.store.set().unsealed_log_segments().back();
     disk.flip_bit(path_in(node.directory, segment_file_name(active)), kSegmentHeaderBytes + 9, 0);
     ASSERT_TRUE(node.seal());
     ASSERT_EQ(node.archive->history().chains.size(), 2U);
@@ -202,7 +202,7 @@ TEST_F(ArchiveTest, NotesHoldFromTheirTimeAndOutlastARestart) {
 TEST_F(ArchiveTest, ANewerFormatBeginsANewChain) {
     const uint64_t old_chain = node.chain().id;
     node.write("before");
-    ASSERT_TRUE(SegmentSetWriter::of(node.store.set()).admit_all_types());
+    ASSERT_TRUE(node.store.set().admit_all_types());
     node.start();
     EXPECT_TRUE(node.chain().is_ended);
     EXPECT_EQ(node.archived_contents(), node.store.contents());

@@ -156,7 +156,7 @@ TEST_F(DirectoryRepairTest, AForeignSegmentIsRefused) {
     other.close();
     ASSERT_TRUE(other.disk.remove("data/MANIFEST"));
     auto set = SegmentSet::open(other.disk, "data", 4711, 16).value();
-    auto& writer = SegmentSetWriter::of(*set);
+    auto& writer = *set;
     const std::string header =
         encode_segment_header(50, writer.directory_id(), format::SegmentOrigin::log, 5000, 0);
     auto file = data.disk.create(data.segment_path(50)).value();

@@ -1,7 +1,7 @@
 #include "engine/index/record_ttl.h"
 
 #include "engine/format/hint_file.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "tests/engine/store_fixture.h"
 
 namespace torc {
@@ -27,7 +27,7 @@ class KeyTtlTest : public StoreTest {
     }
     /// Rewrites the hint files without the flags for hashes, as older versions wrote them.
     void strip_hint_flags() {
-        auto& set = SegmentSetWriter::of(store_->segments());
+        auto& set = store_->segments();
         size_t stripped = 0;
         for (const SegmentInfo& segment : set.list()) {
             const std::string path = set.hint_path(segment.id);

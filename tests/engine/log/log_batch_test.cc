@@ -6,7 +6,7 @@
 
 #include "engine/format/batch_header.h"
 #include "engine/format/record_codec.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "tests/engine/log_fixture.h"
 
 namespace torc {
@@ -119,7 +119,7 @@ TEST(LogBatch, SeveralChangesAreMarkedAndFramed) {
     f.append(batch);
     ASSERT_TRUE(f.log->flush());
     const std::string bytes = read_file(f.disk, "data/0000000000000001.seg")->substr(64);
-    const uint64_t id = SegmentSetWriter::of(*f.set).directory_id();
+    const uint64_t id = f.set->directory_id();
     const auto opener = parse_record(bytes, id);
     ASSERT_TRUE(opener);
     EXPECT_EQ(opener->kind, format::RecordKind::batch);
@@ -168,7 +168,7 @@ TEST(LogBatch, TheLastChangeCanBeTakenBack) {
     ASSERT_TRUE(f.log->flush());
     const std::string bytes = read_file(f.disk, "data/0000000000000001.seg")->substr(64);
     EXPECT_EQ(bytes.size(), 48u);
-    const auto record = parse_record(bytes, SegmentSetWriter::of(*f.set).directory_id());
+    const auto record = parse_record(bytes, f.set->directory_id());
     ASSERT_TRUE(record);
     EXPECT_EQ(record->flags, 0) << "a plain record again";
     EXPECT_EQ(record->value, "2");

@@ -13,7 +13,7 @@
 #include "base/io/disk.h"
 #include "base/io/forwarding_disk.h"
 #include "engine/format/segment_file.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "tests/engine/log_fixture.h"
 
 namespace torc {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "engine/format/segment_file.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "tests/engine/log_fixture.h"
 
 namespace torc {

@@ -12,7 +12,6 @@
 #include "base/bytes/coding.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"
-#include "engine/log/segment_set_writer.h"
 #include "tests/engine/log_fixture.h"
 
 namespace torc {
@@ -34,7 +33,7 @@ void seal_segment(LogFixture& f, const std::vector<std::pair<std::string, std::s
 
 /// What compaction does: copies these records into an output.
 uint64_t copy_records(LogFixture& f, const std::vector<LogAddress>& addresses) {
-    SegmentSetWriter& set = SegmentSetWriter::of(*f.set);
+    SegmentSet& set = *f.set;
     const SegmentTicket ticket = set.reserve(1 << 20, format::SegmentOrigin::compaction);
     std::shared_ptr<File> file = std::move(*f.disk.create(set.segment_path(ticket.id)));
     set.adopt(ticket, file);
@@ -101,9 +100,9 @@ TEST(SegmentSet, ForeignAndNewerSegmentsAreRefused) {
     for (const bool newer : {false, true}) {
         LogFixture f;
         ASSERT_TRUE(f.start());
-        const std::string path = SegmentSetWriter::of(*f.set).segment_path(9);
-        std::string header = encode_segment_header(9, SegmentSetWriter::of(*f.set).directory_id() + !newer,
-                                                   format::SegmentOrigin::log, 1000);
+        const std::string path = f.set->segment_path(9);
+        std::string header =
+            encode_segment_header(9, f.set->directory_id() + !newer, format::SegmentOrigin::log, 1000);
         f.close_all();
         if (newer) {
             store_le<uint32_t>(header.data() + 8, format::kVersion + 1);
@@ -122,8 +121,8 @@ TEST(SegmentSet, LeftoversAreRemoved) {
     ASSERT_TRUE(f.start());
     f.put("a", "1");
     ASSERT_TRUE(f.log->flush());
-    const std::string output = SegmentSetWriter::of(*f.set).segment_path(50);
-    const uint64_t directory_id = SegmentSetWriter::of(*f.set).directory_id();
+    const std::string output = f.set->segment_path(50);
+    const uint64_t directory_id = f.set->directory_id();
     f.close_all();
     ASSERT_TRUE(replace_file(f.disk, output,
                              encode_segment_header(50, directory_id, format::SegmentOrigin::compaction, 0)));
@@ -139,7 +138,7 @@ TEST(SegmentSet, LeftoversAreRemoved) {
     EXPECT_TRUE(f.disk.exists("data/notes.txt"));
     EXPECT_EQ(f.contents(), (Contents{{"a", "1"}}));
     // Ids of removed files aren't used again.
-    EXPECT_GT(SegmentSetWriter::of(*f.set).reserve(1, format::SegmentOrigin::log).id, 50u);
+    EXPECT_GT(f.set->reserve(1, format::SegmentOrigin::log).id, 50u);
 }
 
 TEST(SegmentSet, ReadsOnlyRecords) {
@@ -163,8 +162,7 @@ TEST(SegmentSet, ReadsOnlyRecords) {
     EXPECT_EQ(f.set->read(LogAddress::of(400'000, 64), 0).error().kind, ErrorKind::corrupt);
     f.disk.fail_read_at(f.disk.read_operations() + 1, ErrorKind::io, false);
     EXPECT_EQ(f.set->read(address, 0).error().kind, ErrorKind::io);
-    f.disk.flip_bit(SegmentSetWriter::of(*f.set).segment_path(ids(f).back()), address.byte_offset() + 5000,
-                    0);
+    f.disk.flip_bit(f.set->segment_path(ids(f).back()), address.byte_offset() + 5000, 0);
     const auto damaged = f.set->read(address, 0);
     ASSERT_TRUE(damaged);
     EXPECT_TRUE(damaged->value_damaged);
@@ -205,7 +203,7 @@ TEST(SegmentSet, ReplacesSourcesByOutputsAtOnce) {
         const LogAddress c = f.last_address;
         seal_segment(f, {{"a", "newer"}, {"b", "newer"}});
         seal_segment(f, {{"d", "4"}});
-        SegmentSetWriter& set = SegmentSetWriter::of(*f.set);
+        SegmentSet& set = *f.set;
         const uint64_t output = copy_records(f, {a, c});
         const auto info = set.finish(output);
         ASSERT_TRUE(info) << info.error().message;
@@ -247,7 +245,7 @@ TEST(SegmentSet, DropsSegmentsOnAFullDiskWithoutWritingFirst) {
         ASSERT_TRUE(f.start());
         seal_segment(f, {{"a", "1"}, {"b", "2"}});
         seal_segment(f, {{"a", "newer"}, {"b", "newer"}});
-        SegmentSetWriter& set = SegmentSetWriter::of(*f.set);
+        SegmentSet& set = *f.set;
         f.disk.set_capacity(f.disk.used_bytes());
         if (n != 0) f.disk.stop_at(f.disk.operations() + n);
         const uint64_t sources[] = {1};
@@ -275,7 +273,7 @@ TEST(SegmentSet, AnOutputThatMayBeListedIsNotDiscarded) {
     f.put("a", "1");
     const LogAddress a = f.last_address;
     seal_segment(f, {{"b", "2"}});
-    SegmentSetWriter& set = SegmentSetWriter::of(*f.set);
+    SegmentSet& set = *f.set;
     const uint64_t output = copy_records(f, {a});
     ASSERT_TRUE(set.finish(output));
     f.disk.clear_operation_log();
@@ -303,7 +301,7 @@ TEST(SegmentSet, KnowsWhetherAnOlderRecordOfAKeyMayExist) {
     seal_segment(f, {});
     f.put("a", "3");
     ASSERT_TRUE(f.log->flush());
-    SegmentSetWriter& set = SegmentSetWriter::of(*f.set);
+    SegmentSet& set = *f.set;
     const auto older = [&](const char* name, Lsn lsn, std::vector<uint64_t> except) {
         const KeyRef key = f.key(name);
         return set.may_hold_older(key.slot, key.hash, second_hash(name, set.hash_seed()), lsn, except);
@@ -323,7 +321,7 @@ TEST(SegmentSet, HoldKeepsManifestAndFiles) {
     LogFixture f;
     ASSERT_TRUE(f.start());
     seal_segment(f, {{"a", "1"}});
-    SegmentSetWriter& set = SegmentSetWriter::of(*f.set);
+    SegmentSet& set = *f.set;
     std::atomic<bool> removed{false};
     std::shared_ptr<void> hold = set.hold();
     const std::string manifest = *read_file(f.disk, "data/MANIFEST");

@@ -37,7 +37,7 @@ struct CompactionTest : ::testing::Test {
     uint64_t entries() {
         uint64_t count = 0;
         for (const auto& info : store.set().list()) {
-            if (info.sealed) count += (*SegmentSetWriter::of(store.set()).hints(info.id))->summary().entries;
+            if (info.sealed) count += (*store.set().hints(info.id))->summary().entries;
         }
         return count;
     }

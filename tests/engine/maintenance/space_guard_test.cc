@@ -178,7 +178,7 @@ TEST(SpaceGuard, ADirectoryThatIsFullOfDeadDataAndHasNoReserveEmptiesItself) {
         space.model["0/key" + std::to_string(i % 5)] = value_of(i);
     }
     ASSERT_TRUE(space.store.seal());
-    ASSERT_TRUE(SegmentSetWriter::of(space.store.set()).disk().release());
+    ASSERT_TRUE(space.store.set().disk().release());
     space.disk.crash();
     space.fill_disk();
     space.start();
@@ -210,7 +210,7 @@ TEST(SpaceGuard, NoFailingOperationStopsWritersForGoodOrCostsAValue) {
 TEST(SpaceGuard, APartlyReleasedReserveGrowsAgainWhileTheDiskIsShort) {
     Space space;
     ASSERT_TRUE(space.put("key", "value"));
-    ReservedDisk& disk = SegmentSetWriter::of(space.store.set()).disk();
+    ReservedDisk& disk = space.store.set().disk();
     const uint64_t whole = disk.reserved_bytes();
     space.fill_disk();
     ASSERT_TRUE(space.erase("key"));

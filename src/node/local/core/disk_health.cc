@@ -4,7 +4,7 @@
 
 #include "base/io/log.h"
 #include "bus/worker_host.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "keyspace/cluster_state/replica_disks.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/watched_disk.h"
@@ -137,8 +137,7 @@ void DiskHealth::yield_shards() {
 
 bool DiskHealth::borrow_space(uint64_t bytes) {
     constexpr uint64_t kFrameOverheadBytes = 256;
-    const uint64_t free_bytes =
-        node_.disk_free_bytes + SegmentSetWriter::of(node_.store->segments()).disk().reserved_bytes();
+    const uint64_t free_bytes = node_.disk_free_bytes + node_.store->segments().disk().reserved_bytes();
     const std::lock_guard guard(mutex_);
     const uint64_t total = borrowed_bytes_ + bytes + kFrameOverheadBytes;
     if (node_.log_is_failing() || 2 * total > free_bytes) return false;

@@ -15,8 +15,7 @@ constexpr int64_t kRetentionEveryNs = 250'000'000;
 }  // namespace
 
 uint64_t archive_owner(const NodeCore& node) {
-    return node.cluster != nullptr ? node.cluster->self
-                                   : SegmentSetWriter::of(node.store->segments()).directory_id();
+    return node.cluster != nullptr ? node.cluster->self : node.store->segments().directory_id();
 }
 
 int64_t log_clock_ms(const NodeCore& node) {

@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_set.h"
 #include "rdb/rdb_reader.h"
 #include "tests/node/follower_fixture.h"
 
@@ -128,7 +128,7 @@ TEST_F(FollowedNode, WaitCountsWhoHasAcknowledged) {
 TEST_F(FollowedNode, WaitaofConfirmsNothingThatAStartWouldLose) {
     start();
     Connection& client = connect();
-    SegmentSetWriter& segments = SegmentSetWriter::of(node->core().store->segments());
+    SegmentSet& segments = node->core().store->segments();
     ASSERT_TRUE(segments.freeze_manifest());  // as while the log is switched on
     client("SET a 1");
     EXPECT_EQ(client("WAITAOF 1 0 0"), "");
