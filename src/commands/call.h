@@ -43,4 +43,10 @@ struct Call {
     }
 };
 
+/// Replies with the error, and returns false.
+inline bool refuse_with(Call& call, std::string_view error) {
+    call.reply.error(error);
+    return false;
+}
+
 }  // namespace torc

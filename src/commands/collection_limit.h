@@ -11,8 +11,7 @@ namespace torc {
 /// Checks that a key may hold so many bytes. Returns false after replying with an error.
 inline bool collection_fits(Call& call, uint64_t bytes) {
     if (__builtin_expect(bytes <= static_cast<uint64_t>(call.max_collection_bytes), 1)) return true;
-    call.reply.error("ERR value exceeds maximum allowed size (proto-max-bulk-len)");
-    return false;
+    return refuse_with(call, "ERR value exceeds maximum allowed size (proto-max-bulk-len)");
 }
 
 }  // namespace torc

@@ -43,8 +43,7 @@ inline std::optional<unsigned> db_argument(Call& call, std::string_view word) {
     if (*db < 0 || static_cast<unsigned>(*db) >= call.keys.databases()) {
         const bool comes_later =
             *db > 0 && call.node.cluster() != nullptr && *db < call.node.config().live.databases.load();
-        call.reply.error(comes_later ? kDatabasesNotEnabled : errors::kDbIndex);
-        return std::nullopt;
+        return call.refuse(comes_later ? kDatabasesNotEnabled : errors::kDbIndex);
     }
     return static_cast<unsigned>(*db);
 }

@@ -12,8 +12,7 @@ namespace torc {
 /// stored under a higher limit may still be changed, but not grow. To be asked before the first change.
 inline bool entry_fits(Call& call, uint64_t bytes, uint64_t old_bytes = 0) {
     if (bytes <= static_cast<uint64_t>(call.max_entry_bytes) || bytes <= old_bytes) return true;
-    call.reply.error(errors::kEntryTooLarge);
-    return false;
+    return refuse_with(call, errors::kEntryTooLarge);
 }
 
 }  // namespace torc

@@ -73,10 +73,6 @@ struct Commands {
     std::array<uint16_t, kPlaces> places_{};  // number in `all` + 1; 0: free
 };
 
-std::string fail_with(std::string_view why) {
-    return std::string(why);
-}
-
 }  // namespace
 
 std::vector<std::string> split_rules(std::string_view line) {
@@ -127,7 +123,7 @@ std::optional<std::string> AccessSelector::change_command(std::string_view name,
     }
     if (lower.starts_with('@')) {
         const uint64_t category = category_by_name(std::string_view(lower).substr(1));
-        if (category == 0) return fail_with(kUnknown);
+        if (category == 0) return std::string(kUnknown);
         for (size_t i = 0; i < commands.all.size(); ++i) {
             if ((commands.all[i].spec->categories & category) == 0) continue;
             commands_[i] = allow;
@@ -138,7 +134,7 @@ std::optional<std::string> AccessSelector::change_command(std::string_view name,
     }
     const size_t bar = lower.find('|');
     const CommandSpec* const spec = CommandTable::instance().find(std::string_view(lower).substr(0, bar));
-    if (spec == nullptr) return fail_with(kUnknown);
+    if (spec == nullptr) return std::string(kUnknown);
     const size_t number = commands.number(*spec);
     if (bar == std::string::npos) {
         commands_[number] = allow;
@@ -148,10 +144,10 @@ std::optional<std::string> AccessSelector::change_command(std::string_view name,
     } else if (!spec->subcommands.empty()) {
         const CommandSpec* const subcommand =
             CommandTable::find_subcommand(*spec, std::string_view(lower).substr(bar + 1));
-        if (subcommand == nullptr) return fail_with(kUnknown);
+        if (subcommand == nullptr) return std::string(kUnknown);
         commands_[commands.number(*subcommand)] = allow;
     } else {
-        if (lower.rfind('|') != bar) return fail_with(kUnknown);
+        if (lower.rfind('|') != bar) return std::string(kUnknown);
         if (!allow) return "Allowing first-arg of a subcommand is not supported with the minus sign";
         if (commands_[number] && !first_arguments_.contains(number)) return std::nullopt;
         first_arguments_[number].push_back(lower.substr(bar + 1));
@@ -165,11 +161,11 @@ std::optional<std::string> AccessSelector::add_key(std::string_view rule) {
     KeyPattern pattern{true, true, {}};
     if (rule.starts_with('%')) {
         const size_t tilde = rule.find('~');
-        if (tilde == std::string_view::npos || tilde == 1) return fail_with(kSyntax);
+        if (tilde == std::string_view::npos || tilde == 1) return std::string(kSyntax);
         pattern.read = pattern.write = false;
         for (const char c : rule.substr(1, tilde - 1)) {
             bool& right = c == 'R' || c == 'r' ? pattern.read : pattern.write;
-            if ((c != 'R' && c != 'r' && c != 'W' && c != 'w') || right) return fail_with(kSyntax);
+            if ((c != 'R' && c != 'r' && c != 'W' && c != 'w') || right) return std::string(kSyntax);
             right = true;
         }
         rule.remove_prefix(tilde);
@@ -216,13 +212,13 @@ std::optional<std::string> AccessSelector::add_channel(std::string_view pattern)
 std::optional<std::string> AccessSelector::apply(std::string_view rule) {
     const auto is = [rule](std::string_view word) { return word_is(rule, word); };
     if (rule.empty() || rule.find_first_of(kBetweenRules) != std::string_view::npos)
-        return fail_with(kSyntax);
+        return std::string(kSyntax);
     if (is("allkeys")) return add_key("~*");
     if (is("allchannels")) return add_channel("*");
     // Valkey's rules for databases. It writes the first into every line.
     if (is("alldbs")) return std::nullopt;
     if (is("resetdbs") || word_is(rule.substr(0, 3), "db="))
-        return fail_with("Torc can't restrict a user to some databases");
+        return std::string("Torc can't restrict a user to some databases");
     if (is("allcommands")) return change_command("@all", true);
     if (is("nocommands")) return change_command("@all", false);
     if (is("resetkeys")) {
@@ -238,7 +234,7 @@ std::optional<std::string> AccessSelector::apply(std::string_view rule) {
     if (rule[0] == '~' || rule[0] == '%') return add_key(rule);
     if (rule[0] == '&') return add_channel(rule.substr(1));
     if (rule[0] == '+' || rule[0] == '-') return change_command(rule.substr(1), rule[0] == '+');
-    return fail_with(kSyntax);
+    return std::string(kSyntax);
 }
 
 // ---- a selector's decision

@@ -51,11 +51,9 @@ bool add_item(Call& call, FoundBloom& found, std::string_view item) {
     const bool lacks_room = found.whole && !is_known && !scales && is_full(*found.whole);
     Added added = lacks_room ? Added::full : found.filter.add(item);
     if (added == Added::full && scales && grow_bloom(call, found.filter)) added = found.filter.add(item);
-    if (added == Added::full) {
-        call.reply.error(scales ? "ERR the filter is full and has reached its largest size"
-                                : "ERR non scaling filter is full");
-        return false;
-    }
+    if (added == Added::full)
+        return refuse_with(call, scales ? "ERR the filter is full and has reached its largest size"
+                                        : "ERR non scaling filter is full");
     if (call.blind != nullptr) call.blind->elements.push_back(item);
     found.is_changed |= added == Added::added;
     call.reply.boolean(added == Added::added && !is_known);

@@ -20,8 +20,7 @@ std::optional<ValueType> type_with_siblings(Call& call, std::string_view key) {
     const auto value = look_without_bytes(call.keys, key, Keyspace::kNoTrace);
     const ValueType type = value ? value->type : ValueType::string;
     if (type_row(type).shows_siblings()) return type;
-    call.reply.error(errors::kWrongType);
-    return std::nullopt;
+    return call.refuse(errors::kWrongType);
 }
 
 void get(Call& call) {

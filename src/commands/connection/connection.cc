@@ -28,8 +28,7 @@ constexpr std::string_view kServerName = "redis";  // what clients look for
 
 bool authenticate(Call& call, std::string_view user, std::string_view password) {
     if (login_by_password(call.node, call.client, user, password, call.now_ms)) return true;
-    call.reply.error("WRONGPASS invalid username-password pair or user is disabled.");
-    return false;
+    return refuse_with(call, "WRONGPASS invalid username-password pair or user is disabled.");
 }
 
 void auth(Call& call) {
@@ -52,14 +51,8 @@ std::optional<Greeting> parse_greeting(Call& call) {
     Greeting greeting;
     if (call.args.size() > 1) {
         const auto protocol = parse_integer(call.args[1]);
-        if (!protocol) {
-            call.reply.error("ERR Protocol version is not an integer or out of range");
-            return std::nullopt;
-        }
-        if (*protocol < 2 || *protocol > 3) {
-            call.reply.error("NOPROTO unsupported protocol version");
-            return std::nullopt;
-        }
+        if (!protocol) return call.refuse("ERR Protocol version is not an integer or out of range");
+        if (*protocol < 2 || *protocol > 3) return call.refuse("NOPROTO unsupported protocol version");
         greeting.protocol = *protocol;
     }
     for (size_t i = 2; i < call.args.size(); ++i) {
@@ -70,8 +63,7 @@ std::optional<Greeting> parse_greeting(Call& call) {
         } else if (word_is(call.args[i], "setname") && more >= 1) {
             greeting.name = call.args[++i];
         } else {
-            call.reply.error(fmt::format("ERR Syntax error in HELLO option '{}'", call.args[i]));
-            return std::nullopt;
+            return call.refuse(fmt::format("ERR Syntax error in HELLO option '{}'", call.args[i]));
         }
     }
     return greeting;

@@ -245,10 +245,7 @@ class SearchReader {
         return true;
     }
 
-    bool refuse(std::string_view error) {
-        call_.reply.error(error);
-        return false;
-    }
+    bool refuse(std::string_view error) { return refuse_with(call_, error); }
 
   private:
     bool set_order(Order order) {

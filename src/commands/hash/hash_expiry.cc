@@ -66,12 +66,6 @@ std::optional<Args> field_names(Call& call, size_t at) {
     return names;
 }
 
-/// Replies with the error, and returns false.
-bool refuse_with(Call& call, std::string_view error) {
-    call.reply.error(error);
-    return false;
-}
-
 /// Takes `FIELDS count ...` at args[at], where options may follow, and moves `at` to its last word. Each
 /// field has `step` words. Returns false if it has replied with an error.
 bool take_fields(Call& call, size_t& at, size_t step, std::string_view bad_count, Args& fields) {

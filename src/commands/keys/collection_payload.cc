@@ -121,8 +121,7 @@ bool put_collection(Call& call, std::string_view key, const RestoredValue& value
         store_stream(call, key, found);
         return true;
     }
-    call.reply.error("ERR Bad data format");
-    return false;
+    return refuse_with(call, "ERR Bad data format");
 }
 
 }  // namespace torc

@@ -35,18 +35,13 @@ std::optional<Conditions> conditions(Call& call) {
         } else if (word_is(word, "lt")) {
             c.only_earlier = true;
         } else {
-            call.reply.error(fmt::format("ERR Unsupported option {}", word));
-            return std::nullopt;
+            return call.refuse(fmt::format("ERR Unsupported option {}", word));
         }
     }
-    if (c.only_without && (c.only_with || c.only_later || c.only_earlier)) {
-        call.reply.error("ERR NX and XX, GT or LT options at the same time are not compatible");
-        return std::nullopt;
-    }
-    if (c.only_later && c.only_earlier) {
-        call.reply.error("ERR GT and LT options at the same time are not compatible");
-        return std::nullopt;
-    }
+    if (c.only_without && (c.only_with || c.only_later || c.only_earlier))
+        return call.refuse("ERR NX and XX, GT or LT options at the same time are not compatible");
+    if (c.only_later && c.only_earlier)
+        return call.refuse("ERR GT and LT options at the same time are not compatible");
     return c;
 }
 

@@ -35,8 +35,7 @@ inline std::optional<int64_t> expiry_time(Call& call, std::string_view word, Exp
     bool valid = at_ms > 0 && !(in_seconds && __builtin_mul_overflow(at_ms, 1000, &at_ms));
     if (valid && !is_absolute(unit)) valid = !__builtin_add_overflow(at_ms, call.now_ms, &at_ms);
     if (valid) return at_ms;
-    call.reply.error(fmt::format("ERR invalid expire time in '{}' command", call.spec.name));
-    return std::nullopt;
+    return call.refuse(fmt::format("ERR invalid expire time in '{}' command", call.spec.name));
 }
 
 /// An expiry option as it was written. Its number is checked only after all options have been parsed.

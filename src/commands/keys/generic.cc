@@ -40,10 +40,7 @@ void type(Call& call) {
 bool rename_key(Call& call, bool only_new) {
     const std::string_view from = call.args[1];
     const std::string_view to = call.args[2];
-    if (!has_key(call.keys, from, Keyspace::kUsed)) {
-        call.reply.error(errors::kNoSuchKey);
-        return false;
-    }
+    if (!has_key(call.keys, from, Keyspace::kUsed)) return refuse_with(call, errors::kNoSuchKey);
     const bool same = from == to;
     if (only_new && (same || has_key(call.keys, to))) {
         call.reply.integer(0);

@@ -100,23 +100,14 @@ std::optional<std::vector<KeyPosition>> keys_of_call(Call& call) {
     const CommandSpec* spec = CommandTable::instance().find(args[0]);
     if (spec != nullptr && !spec->subcommands.empty() && args.size() > 1)
         spec = CommandTable::find_subcommand(*spec, args[1]);
-    if (spec == nullptr) {
-        call.reply.error("ERR Invalid command specified");
-        return std::nullopt;
-    }
-    if (spec->keys.empty()) {
-        call.reply.error("ERR The command has no key arguments");
-        return std::nullopt;
-    }
-    if (!arity_fits(*spec, args.size())) {
-        call.reply.error("ERR Invalid number of arguments specified for command");
-        return std::nullopt;
-    }
+    if (spec == nullptr) return call.refuse("ERR Invalid command specified");
+    if (spec->keys.empty()) return call.refuse("ERR The command has no key arguments");
+    if (!arity_fits(*spec, args.size()))
+        return call.refuse("ERR Invalid number of arguments specified for command");
     std::vector<KeyPosition> keys;
     if (!find_keys(*spec, args, keys)) {
         if ((spec->flags & kNoMandatoryKeys) != 0) return std::vector<KeyPosition>{};
-        call.reply.error("ERR Invalid arguments specified for command");
-        return std::nullopt;
+        return call.refuse("ERR Invalid arguments specified for command");
     }
     return keys;
 }

@@ -47,10 +47,7 @@ class StartParser {
     }
 
   private:
-    bool refuse(std::string_view error) {
-        call_.reply.error(error);
-        return false;
-    }
+    bool refuse(std::string_view error) { return refuse_with(call_, error); }
     std::string_view next() {
         const std::string_view word = rest_.front();
         rest_ = rest_.subspan(1);

@@ -22,7 +22,7 @@ constexpr std::string_view kNoReplicas = "ERR this server can have no Redis repl
 bool introduce(Call& call, std::string_view option, std::string_view value, Followers::Introduction& itself) {
     const auto number = parse_integer(value);
     if (word_is(option, "listening-port")) {
-        if (!number) return call.reply.error(errors::kNotInteger), false;
+        if (!number) return refuse_with(call, errors::kNotInteger);
         itself.port = *number;
     } else if (word_is(option, "ip-address")) {
         itself.address = value;
@@ -31,12 +31,12 @@ bool introduce(Call& call, std::string_view option, std::string_view value, Foll
         itself.field_expiry |=
             word_is(value, "torc-field-expiry") || word_is(value, kWrappedCommandsCapability);
     } else if (word_is(option, "rdb-only")) {
-        if (!number) return call.reply.error(errors::kNotInteger), false;
+        if (!number) return refuse_with(call, errors::kNotInteger);
         itself.only_data = *number == 1;
     } else if (word_is(option, "rdb-filter-only") && word_is(value, "functions")) {
         itself.only_functions = true;
     } else if (!word_is(option, "version")) {
-        return call.reply.error(fmt::format("ERR Unrecognized REPLCONF option: {}", option)), false;
+        return refuse_with(call, fmt::format("ERR Unrecognized REPLCONF option: {}", option));
     }
     return true;
 }

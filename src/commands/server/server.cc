@@ -33,8 +33,7 @@ std::optional<bool> lazily(Call& call) {
     if (call.args.size() == 1) return call.node.config().text("lazyfree-lazy-user-flush") == "yes";
     if (call.args.size() == 2 && word_is(call.args[1], "async")) return true;
     if (call.args.size() == 2 && word_is(call.args[1], "sync")) return false;
-    call.reply.error(errors::kSyntax);
-    return std::nullopt;
+    return call.refuse(errors::kSyntax);
 }
 
 /// Returns false after replying with an error.
@@ -43,8 +42,7 @@ bool prepare_flush(Call& call, Keyspace& keys, bool flushes_all) {
     const auto prepared = large == nullptr ? Result<void>() : large->prepare_flush(flushes_all);
     if (prepared && *prepared) return true;
     // The reply of an unfinished command is taken back, but only an error keeps it from Redis replicas.
-    call.reply.error("ERR " + (prepared ? prepared->error().message : "unfinished"));
-    return false;
+    return refuse_with(call, "ERR " + (prepared ? prepared->error().message : "unfinished"));
 }
 
 void flushdb(Call& call) {

@@ -18,8 +18,7 @@ namespace slowlog_cc {
 std::optional<size_t> count_argument(Call& call, std::string_view word) {
     const auto wanted = parse_integer(word);
     if (wanted && *wanted >= -1) return *wanted == -1 ? std::numeric_limits<size_t>::max() : static_cast<size_t>(*wanted);
-    call.reply.error("ERR count should be greater than or equal to -1");
-    return std::nullopt;
+    return call.refuse("ERR count should be greater than or equal to -1");
 }
 
 void reply_newest(Call& call, const SlowLogView& log, size_t count) {

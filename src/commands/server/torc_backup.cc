@@ -6,6 +6,7 @@
 #include "base/text/ascii.h"
 #include "commands/backup_access.h"
 #include "commands/call.h"
+#include "commands/cluster/clustered.h"
 #include "commands/cluster_view.h"
 #include "commands/errors.h"
 #include "commands/families.h"
@@ -33,11 +34,6 @@ int64_t lease_of(const Call& call) {
     return parse_integer(call.args[2]).value_or(0);
 }
 
-void reply_outcome(Call& call, const Result<void>& outcome) {
-    if (!outcome) return call.reply.error(outcome.error().message);
-    call.reply.ok();
-}
-
 void reply_answer(Call& call, bool) {
     const auto answer = call.node.backup_access()->take_answer(call.client);
     if (!answer) return call.reply.error(answer.error().message);
@@ -46,7 +42,7 @@ void reply_answer(Call& call, bool) {
 
 void reply_done(Call& call, bool) {
     const auto answer = call.node.backup_access()->take_answer(call.client);
-    reply_outcome(call, answer ? Result<void>() : fail(answer.error()));
+    reply_result(call, answer ? Result<void>() : fail(answer.error()));
 }
 
 void await_answer(Call& call, const Result<void>& begun, void (*finish)(Call&, bool) = reply_answer) {
@@ -97,11 +93,11 @@ void open_lease(Call& call, BackupAccess& access) {
 }
 
 void renew_lease(Call& call, BackupAccess& access) {
-    reply_outcome(call, access.renew_lease(lease_of(call)));
+    reply_result(call, access.renew_lease(lease_of(call)));
 }
 
 void close_lease(Call& call, BackupAccess& access) {
-    reply_outcome(call, access.close_lease(lease_of(call)));
+    reply_result(call, access.close_lease(lease_of(call)));
 }
 
 void done(Call& call, BackupAccess& access) {

@@ -115,8 +115,7 @@ size_t idempotency_option_words(Args args, size_t at) {
 
 bool take_idempotency_option(Call& call, size_t at, IdempotencyOption& option) {
     const auto refuse = [&call](std::string_view why) {
-        call.reply.error(fmt::format("ERR syntax error, {}", why));
-        return false;
+        return refuse_with(call, fmt::format("ERR syntax error, {}", why));
     };
     if (option.is_given()) return refuse("IDMP/IDMPAUTO specified multiple times");
     const bool is_automatic = word_is(call.args[at], "idmpauto");

@@ -83,10 +83,10 @@ Parsed parse_limit(Call& call, size_t& i, Trim& trim) {
 /// Checks LIMIT against the other options, which may follow it. Returns false after replying with an error.
 bool check_limit(Call& call, const Trim& trim) {
     if (!trim.names_limit || trim.roughly) return true;
-    call.reply.error(trim.limit != 0 && trim.by == Trim::By::nothing
-                         ? "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
-                         : "ERR syntax error, LIMIT cannot be used without the special ~ option");
-    return false;
+    return refuse_with(call,
+                       trim.limit != 0 && trim.by == Trim::By::nothing
+                           ? "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
+                           : "ERR syntax error, LIMIT cannot be used without the special ~ option");
 }
 
 /// Removes the oldest entries. ACKED skips those that a group still needs.

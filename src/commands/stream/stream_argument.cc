@@ -72,11 +72,9 @@ std::optional<StreamRange> stream_range_argument(Call& call, std::string_view fi
         id = *given;
         if (!excluded) return true;
         const auto beside = is_first ? id.next() : id.previous();
-        if (!beside) {
-            call.reply.error(is_first ? "ERR invalid start ID for the interval"
-                                      : "ERR invalid end ID for the interval");
-            return false;
-        }
+        if (!beside)
+            return refuse_with(call, is_first ? "ERR invalid start ID for the interval"
+                                              : "ERR invalid end ID for the interval");
         id = *beside;
         return true;
     };

@@ -72,24 +72,18 @@ std::optional<std::vector<Operation>> parse_operations(Call& call) {
             operation.kind = Operation::Kind::add;
         } else if (word_is(args[i], "overflow") && following >= 1) {
             const auto type = overflow_type(args[i + 1]);
-            if (!type) {
-                call.reply.error("ERR Invalid OVERFLOW type specified");
-                return std::nullopt;
-            }
+            if (!type) return call.refuse("ERR Invalid OVERFLOW type specified");
             overflow = *type;
             i += 2;
             continue;
         } else {
-            call.reply.error(errors::kSyntax);
-            return std::nullopt;
+            return call.refuse(errors::kSyntax);
         }
         const auto type = field_type(args[i + 1]);
-        if (!type) {
-            call.reply.error(
+        if (!type)
+            return call.refuse(
                 "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but "
                 "i64 is.");
-            return std::nullopt;
-        }
         operation.type = *type;
         const auto offset = bit_offset_argument(call, args[i + 2], type->width);
         if (!offset) return std::nullopt;

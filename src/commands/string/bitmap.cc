@@ -105,8 +105,7 @@ void getbit(Call& call) {
 std::optional<bool> counts_bits(Call& call, std::string_view word) {
     if (word_is(word, "bit")) return true;
     if (word_is(word, "byte")) return false;
-    call.reply.error(errors::kSyntax);
-    return std::nullopt;
+    return call.refuse(errors::kSyntax);
 }
 
 // The bits that a range of bits or bytes means in a string; null when there are none.

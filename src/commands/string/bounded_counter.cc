@@ -137,10 +137,7 @@ class Increment {
         return !options_.keeps_expiry || options_.expiry.is_given() ||
                refuse("ERR ENX flag requires an expiration");
     }
-    bool refuse(std::string_view error) {
-        call_.reply.error(error);
-        return false;
-    }
+    bool refuse(std::string_view error) { return refuse_with(call_, error); }
 
     void store(Number applied, std::string_view sum, int64_t old_at_ms, int64_t at_ms) {
         const bool sets_expiry =

@@ -40,14 +40,11 @@ std::optional<LcsOptions> parse_options(Call& call) {
             if (!length) return std::nullopt;
             options.min_match_length = *length;
         } else {
-            call.reply.error(errors::kSyntax);
-            return std::nullopt;
+            return call.refuse(errors::kSyntax);
         }
     }
-    if (options.ranges && options.length) {
-        call.reply.error("ERR If you want both the length and indexes, please just use IDX.");
-        return std::nullopt;
-    }
+    if (options.ranges && options.length)
+        return call.refuse("ERR If you want both the length and indexes, please just use IDX.");
     return options;
 }
 

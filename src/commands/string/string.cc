@@ -53,8 +53,7 @@ std::optional<SetOptions> parse_options(Call& call, size_t from, OptionsOf comma
         } else if (!set && word_is(word, "persist") && !has_expiry) {
             options.persist = true;
         } else if (options.keep_ttl || options.persist || !options.expiry.take(call.args, i)) {
-            call.reply.error(errors::kSyntax);
-            return std::nullopt;
+            return call.refuse(errors::kSyntax);
         }
     }
     return options;
@@ -172,8 +171,7 @@ void mget(Call& call) {
 
 bool pairs_complete(Call& call) {
     if (call.args.size() % 2 == 1) return true;
-    call.reply.error(fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
-    return false;
+    return refuse_with(call, fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
 }
 
 void store_pairs(Call& call) {

@@ -25,10 +25,7 @@ struct FoundString {
 inline std::optional<FoundString> look_at_string(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
     if (!value) return FoundString{};
-    if (value->type != ValueType::string) {
-        call.reply.error(errors::kWrongType);
-        return std::nullopt;
-    }
+    if (value->type != ValueType::string) return call.refuse(errors::kWrongType);
     return FoundString{true, value->bytes, value->expire_at_ms};
 }
 
@@ -64,8 +61,7 @@ inline std::optional<int64_t> integer_argument(Call& call, std::string_view word
 inline bool may_grow(Call& call, uint64_t size, uint64_t at, uint64_t more) {
     const auto most = static_cast<uint64_t>(call.max_string_bytes);
     if (more <= most && at <= most - more) return entry_fits(call, at + more, size);
-    call.reply.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
-    return false;
+    return refuse_with(call, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
 }
 
 }  // namespace torc

@@ -42,8 +42,7 @@ bool ValueCondition::take(std::string_view word, std::string_view operand) {
 
 bool ValueCondition::is_valid(Call& call) const {
     if (kind_ < Kind::equal_digest || operand_.size() == kDigestChars) return true;
-    call.reply.error("ERR must be exactly 16 hexadecimal characters");
-    return false;
+    return refuse_with(call, "ERR must be exactly 16 hexadecimal characters");
 }
 
 bool ValueCondition::holds(Call& call, std::string_view key) const {

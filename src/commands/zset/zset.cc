@@ -117,10 +117,7 @@ bool read_pairs(Call& call, size_t first, Pairs& pairs) {
     pairs.reserve((call.args.size() - first) / 2);
     for (size_t i = first; i < call.args.size(); i += 2) {
         const auto score = parse_score(call.args[i]);
-        if (!score) {
-            call.reply.error(errors::kNotFloat);
-            return false;
-        }
+        if (!score) return refuse_with(call, errors::kNotFloat);
         pairs.push_back({call.args[i + 1], *score});
     }
     return true;

@@ -166,8 +166,7 @@ std::optional<Range> parse_range(Call& call, By by, std::string_view low, std::s
             to_b = *b;
             return true;
         }
-        call.reply.error(error);
-        return false;
+        return refuse_with(call, error);
     };
     const bool fine = by == By::rank ? both(parse_integer(low), parse_integer(high), range.first, range.last,
                                             errors::kNotInteger)
