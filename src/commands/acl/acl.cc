@@ -17,6 +17,7 @@
 #include "commands/node_view.h"
 #include "commands/persistence.h"
 #include "commands/server/command_info.h"
+#include "commands/server/reply_field.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -42,12 +43,9 @@ void list(Call& call) {
 }
 
 void reply_selector(Call& call, const AccessSelector& selector) {
-    call.reply.bulk("commands");
-    call.reply.bulk(selector.commands());
-    call.reply.bulk("keys");
-    call.reply.bulk(selector.keys());
-    call.reply.bulk("channels");
-    call.reply.bulk(selector.channels());
+    reply_field(call.reply, "commands", selector.commands());
+    reply_field(call.reply, "keys", selector.keys());
+    reply_field(call.reply, "channels", selector.channels());
 }
 
 void getuser(Call& call) {
@@ -175,25 +173,17 @@ void log(Call& call) {
     call.reply.array(refusals.size());
     for (const RefusedAccess& refused : refusals) {
         call.reply.map(10);
-        const auto text = [&](std::string_view name, std::string_view value) {
-            call.reply.bulk(name);
-            call.reply.bulk(value);
-        };
-        const auto number = [&](std::string_view name, int64_t value) {
-            call.reply.bulk(name);
-            call.reply.integer(value);
-        };
-        number("count", static_cast<int64_t>(refused.count));
-        text("reason", refused.reason);
-        text("context", refused.context);
-        text("object", refused.object);
-        text("username", refused.user);
+        reply_field(call.reply, "count", refused.count);
+        reply_field(call.reply, "reason", refused.reason);
+        reply_field(call.reply, "context", refused.context);
+        reply_field(call.reply, "object", refused.object);
+        reply_field(call.reply, "username", refused.user);
         call.reply.bulk("age-seconds");
         call.reply.double_(static_cast<double>(call.now_ms - refused.last_ms) / 1000);
-        text("client-info", refused.client);
-        number("entry-id", static_cast<int64_t>(refused.id));
-        number("timestamp-created", refused.first_ms);
-        number("timestamp-last-updated", refused.last_ms);
+        reply_field(call.reply, "client-info", refused.client);
+        reply_field(call.reply, "entry-id", refused.id);
+        reply_field(call.reply, "timestamp-created", refused.first_ms);
+        reply_field(call.reply, "timestamp-last-updated", refused.last_ms);
     }
 }
 

@@ -13,11 +13,12 @@
 #include "commands/cluster/shown_role.h"
 #include "commands/connection/client_info.h"
 #include "commands/connection/client_name.h"
-#include "commands/db_argument.h"
 #include "commands/connection/pubsub.h"
+#include "commands/db_argument.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/node_view.h"
+#include "commands/server/reply_field.h"
 #include "commands/transactions.h"
 
 namespace torc {
@@ -90,23 +91,16 @@ void hello(Call& call) {
     ReplyWriter& reply = call.reply;
     const std::string zone = call.node.config().text("availability-zone");
     reply.map(zone.empty() ? 7 : 8);
-    reply.bulk("server");
-    reply.bulk(kServerName);
-    reply.bulk("version");
-    reply.bulk(kRedisVersion);
-    reply.bulk("proto");
-    reply.integer(reply.protocol());
-    reply.bulk("id");
-    reply.integer(static_cast<int64_t>(call.client.id));
-    reply.bulk("mode");
-    reply.bulk(reports_cluster_mode(call) ? "cluster" : "standalone");
-    reply.bulk("role");
-    reply.bulk(shown_primary(call.node, call.client.port_view) ? "replica" : "master");
+    reply_field(reply, "server", kServerName);
+    reply_field(reply, "version", kRedisVersion);
+    reply_field(reply, "proto", reply.protocol());
+    reply_field(reply, "id", call.client.id);
+    reply_field(reply, "mode", reports_cluster_mode(call) ? "cluster" : "standalone");
+    reply_field(reply, "role", shown_primary(call.node, call.client.port_view) ? "replica" : "master");
     reply.bulk("modules");
     reply.array(0);
     if (zone.empty()) return;
-    reply.bulk("availability_zone");
-    reply.bulk(zone);
+    reply_field(reply, "availability_zone", zone);
 }
 
 void ping(Call& call) {

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "commands/server/built_in_modules.h"
+#include "commands/server/reply_field.h"
 
 namespace torc {
 namespace {
@@ -128,30 +129,10 @@ class ArgumentReader {
     std::string_view rest_;
 };
 
-/// Writes a map whose number of fields shows only at the end.
-class MapWriter {
-  public:
-    explicit MapWriter(ReplyWriter& reply) : reply_(reply), mark_(reply.begin_deferred()) {}
-    ReplyWriter& field(std::string_view name) {
-        reply_.bulk(name);
-        ++fields_;
-        return reply_;
-    }
-    void text(std::string_view name, std::string_view value) {
-        if (!value.empty()) field(name).bulk(value);
-    }
-    void end() { reply_.end_deferred_map(mark_, fields_); }
-
-  private:
-    ReplyWriter& reply_;
-    size_t mark_;
-    size_t fields_ = 0;
-};
-
 void reply_arguments(ReplyWriter& reply, const std::vector<ArgumentDoc>& arguments) {
     reply.array(arguments.size());
     for (const ArgumentDoc& argument : arguments) {
-        MapWriter out(reply);
+        FieldMap out(reply);
         out.text("name", argument.name);
         out.text("type", argument.type);
         if (argument.type != "oneof" && argument.type != "block") out.text("display_text", argument.name);
@@ -196,7 +177,7 @@ std::vector<ArgumentDoc> parse_arguments(std::string_view notation) {
 }
 
 void reply_command_docs(ReplyWriter& reply, const CommandSpec& spec, std::string_view full_name) {
-    MapWriter out(reply);
+    FieldMap out(reply);
     if (const auto found = docs_by_name().find(full_name); found != docs_by_name().end()) {
         const CommandDoc& doc = *found->second.doc;
         out.text("summary", doc.summary);

@@ -10,6 +10,7 @@
 #include "commands/command_table.h"
 #include "commands/docs/command_docs.h"
 #include "commands/server/built_in_modules.h"
+#include "commands/server/reply_field.h"
 #include "types/table/type_table.h"
 
 namespace torc {
@@ -122,33 +123,24 @@ KeyRange legacy_range(const CommandSpec& spec) {
     return range;
 }
 
-void reply_pair(ReplyWriter& reply, std::string_view name, int64_t value) {
-    reply.bulk(name);
-    reply.integer(value);
-}
-
 void reply_begin_search(ReplyWriter& reply, const KeySpec& keys) {
     reply.bulk("begin_search");
     reply.map(2);
     reply.bulk("type");
     switch (keys.begin) {
         case KeySpec::Begin::index:
-            reply.bulk("index");
-            reply.bulk("spec");
+            reply_field(reply, "index", "spec");
             reply.map(1);
-            reply_pair(reply, "index", keys.begin_index);
+            reply_field(reply, "index", keys.begin_index);
             return;
         case KeySpec::Begin::keyword:
-            reply.bulk("keyword");
-            reply.bulk("spec");
+            reply_field(reply, "keyword", "spec");
             reply.map(2);
-            reply.bulk("keyword");
-            reply.bulk(keys.begin_keyword);
-            reply_pair(reply, "startfrom", keys.begin_index);
+            reply_field(reply, "keyword", keys.begin_keyword);
+            reply_field(reply, "startfrom", keys.begin_index);
             return;
         case KeySpec::Begin::unknown:
-            reply.bulk("unknown");
-            reply.bulk("spec");
+            reply_field(reply, "unknown", "spec");
             reply.map(0);
             return;
     }
@@ -160,24 +152,21 @@ void reply_find_keys(ReplyWriter& reply, const KeySpec& keys) {
     reply.bulk("type");
     switch (keys.find) {
         case KeySpec::Find::range:
-            reply.bulk("range");
-            reply.bulk("spec");
+            reply_field(reply, "range", "spec");
             reply.map(3);
-            reply_pair(reply, "lastkey", keys.last_key);
-            reply_pair(reply, "keystep", keys.step);
-            reply_pair(reply, "limit", keys.limit);
+            reply_field(reply, "lastkey", keys.last_key);
+            reply_field(reply, "keystep", keys.step);
+            reply_field(reply, "limit", keys.limit);
             return;
         case KeySpec::Find::keynum:
-            reply.bulk("keynum");
-            reply.bulk("spec");
+            reply_field(reply, "keynum", "spec");
             reply.map(3);
-            reply_pair(reply, "keynumidx", keys.keynum_index);
-            reply_pair(reply, "firstkey", keys.keynum_first);
-            reply_pair(reply, "keystep", keys.step);
+            reply_field(reply, "keynumidx", keys.keynum_index);
+            reply_field(reply, "firstkey", keys.keynum_first);
+            reply_field(reply, "keystep", keys.step);
             return;
         case KeySpec::Find::unknown:
-            reply.bulk("unknown");
-            reply.bulk("spec");
+            reply_field(reply, "unknown", "spec");
             reply.map(0);
             return;
     }
@@ -186,8 +175,7 @@ void reply_find_keys(ReplyWriter& reply, const KeySpec& keys) {
 void reply_key_spec(ReplyWriter& reply, const KeySpec& keys) {
     reply.map(keys.notes.empty() ? 3 : 4);
     if (!keys.notes.empty()) {
-        reply.bulk("notes");
-        reply.bulk(keys.notes);
+        reply_field(reply, "notes", keys.notes);
     }
     reply.bulk("flags");
     reply_key_flags(reply, keys.flags);

@@ -12,6 +12,7 @@
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
+#include "commands/server/reply_field.h"
 #include "commands/slot_argument.h"
 #include "commands/usage_view.h"
 #include "resp/number.h"
@@ -177,20 +178,14 @@ void get(Call& call, HotKeysView& hot_keys) {
     const HotKeyOptions& options = report.options;
     const HotKeyTotals& totals = report.totals;
     const bool has_slots = !options.slots.empty(), has_sample = has_slots && options.sample_ratio > 1;
-    size_t fields = 0;
-    const auto begin_field = [&](bool is_shown, std::string_view name) {
-        if (is_shown) call.reply.bulk(name);
-        fields += is_shown ? 1 : 0;
-        return is_shown;
-    };
+    call.reply.array(1);
+    FieldMap out(call.reply);
     const auto number = [&](bool is_shown, std::string_view name, auto value) {
-        if (begin_field(is_shown, name)) call.reply.integer(static_cast<int64_t>(value));
+        if (is_shown) out.field(name).integer(static_cast<int64_t>(value));
     };
-    call.reply.array(1);  // one report for each node, so that a proxy can join several
-    const size_t mark = call.reply.begin_deferred();
     number(true, "tracking-active", report.is_active);
     number(true, "sample-ratio", options.sample_ratio);
-    begin_field(true, "selected-slots");
+    out.field("selected-slots");
     reply_selected_slots(call, options.slots);
     number(has_sample, "sampled-commands-selected-slots-us", microseconds(totals.sampled.ns));
     number(has_slots, "all-commands-selected-slots-us", microseconds(totals.selected.ns));
@@ -203,9 +198,9 @@ void get(Call& call, HotKeysView& hot_keys) {
     number(options.by_cpu, "total-cpu-time-user-ms", report.cpu_user_ms);
     number(options.by_cpu, "total-cpu-time-sys-ms", report.cpu_system_ms);
     number(options.by_net, "total-net-bytes", totals.sampled.bytes);
-    if (begin_field(options.by_cpu, "by-cpu-time-us")) reply_keys(call.reply, report.by_ns, true);
-    if (begin_field(options.by_net, "by-net-bytes")) reply_keys(call.reply, report.by_bytes, false);
-    call.reply.end_deferred_map(mark, fields);
+    if (options.by_cpu) reply_keys(out.field("by-cpu-time-us"), report.by_ns, true);
+    if (options.by_net) reply_keys(out.field("by-net-bytes"), report.by_bytes, false);
+    out.end();
 }
 
 void help(Call& call) {

@@ -10,6 +10,7 @@
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
+#include "commands/server/reply_field.h"
 
 namespace torc {
 namespace {
@@ -186,8 +187,7 @@ void histogram(Call& call) {
     for (const CommandLatency& latency : latencies) {
         call.reply.bulk(latency.name);
         call.reply.map(2);
-        call.reply.bulk("calls");
-        call.reply.integer(static_cast<int64_t>(latency.calls));
+        reply_field(call.reply, "calls", latency.calls);
         call.reply.bulk("histogram_usec");
         reply_distribution(call.reply, latency);
     }

@@ -5,6 +5,7 @@
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
+#include "commands/server/reply_field.h"
 #include "resp/number.h"
 #include "types/large_string.h"
 
@@ -28,34 +29,6 @@ double ratio(uint64_t part, uint64_t whole) {
     return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
 }
 
-class FieldMap {
-  public:
-    explicit FieldMap(ReplyWriter& reply) : reply_(reply), mark_(reply.begin_deferred()) {}
-    void field(std::string_view name, uint64_t value) {
-        begin(name);
-        reply_.integer(static_cast<int64_t>(value));
-    }
-    void field(std::string_view name, double value) {
-        begin(name);
-        reply_.double_(value);
-    }
-    void difference(std::string_view name, uint64_t more, uint64_t less) {
-        begin(name);
-        reply_.integer(static_cast<int64_t>(more) - static_cast<int64_t>(less));
-    }
-    /// The caller writes the value.
-    void begin(std::string_view name) {
-        reply_.bulk(name);
-        ++fields_;
-    }
-    void end() { reply_.end_deferred_map(mark_, fields_); }
-
-  private:
-    ReplyWriter& reply_;
-    size_t mark_;
-    size_t fields_ = 0;
-};
-
 void stats(Call& call) {
     const NodeFacts facts = call.node.facts();
     const MemoryFacts& memory = facts.memory;
@@ -76,7 +49,7 @@ void stats(Call& call) {
     out.field("functions.caches", facts.scripts.function_bytes);
     for (const DatabaseFacts& database : call.node.databases()) {
         // The index is one for all databases: each is told its share.
-        out.begin(fmt::format("db.{}", database.db));
+        out.field(fmt::format("db.{}", database.db));
         const double share = ratio(database.keys, memory.keys);
         FieldMap of_database(call.reply);
         of_database.field("overhead.hashtable.main",

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "commands/families.h"
+#include "commands/server/reply_field.h"
 #include "commands/string/string_value.h"
 
 namespace torc {
@@ -120,8 +121,7 @@ void reply_ranges(Call& call, const LcsOptions& options, const Alignment& alignm
         if (options.with_match_length) call.reply.integer(static_cast<int64_t>(match.length));
     }
     call.reply.end_deferred_array(mark, count);
-    call.reply.bulk("len");
-    call.reply.integer(static_cast<int64_t>(alignment.text.size()));
+    reply_field(call.reply, "len", alignment.text.size());
 }
 
 void lcs(Call& call) {
