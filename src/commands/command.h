@@ -62,7 +62,6 @@ enum CommandFlag : uint64_t {
     kNoAsyncLoading = 1ull << 18,
     kNoMandatoryKeys = 1ull << 19,
     kProtected = 1ull << 20,
-    kTouchesArbitraryKeys = 1ull << 21,
     // Ours; not shown to clients.
     kLocksAll = 1ull << 40,        // runs with every shard locked
     kLocksScan = 1ull << 41,       // args[1] is a scan cursor: runs with the shards ahead of it locked
@@ -86,8 +85,8 @@ enum CommandFlag : uint64_t {
     kKeepsCaching = 1ull << 49,   // doesn't use up a preceding CLIENT CACHING
     kCountsKeys = 1ull << 31,     // after a start it waits until the keys in tables are counted
     kChangesConnection = 1ull << 30,  // in a way that affects later commands: it is never forwarded
-    kRunsOnNamedNode = 1ull << 50,   // TORC.ON may send it; it must not ask whether its client is local
-    kAlwaysReplicated = 1ull << 51,  // `replicate` is called although no key has changed
+    kRunsOnNamedNode = 1ull << 50,    // TORC.ON may send it; it must not ask whether its client is local
+    kAlwaysReplicated = 1ull << 51,   // `replicate` is called although no key has changed
     // Channels, for ACL checks.
     kPublishes = 1ull << 52,      // sends a message to the channel args[1]
     kSubscribes = 1ull << 53,     // subscribes to the channels from args[1] on
@@ -130,6 +129,8 @@ enum CommandCategory : uint64_t {
     kCatScripting = 1ull << 20,
     kCatFirstModule = 1ull << 21,  // this bit and the higher ones: server/built_in_modules.h
 };
+/// The categories of most commands for operators.
+inline constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 enum KeySpecFlag : uint32_t {
     kKeyRO = 1u << 0,

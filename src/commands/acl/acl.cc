@@ -236,7 +236,6 @@ void help(Call& call) {
 
 constexpr uint64_t kAlways = kNoScript | kLoading | kStale;
 constexpr uint64_t kAdminAlways = kAdmin | kAlways;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kSubcommands[] = {
     {"cat", -2, kAlways, kCatSlow, {}, cat},

@@ -109,7 +109,6 @@ void asking(Call& call, ClusterView&) {
 }
 
 constexpr uint64_t kSteering = kAdmin | kStale | kNoAsyncLoading;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 constexpr uint64_t kFastConnection = kCatFast | kCatConnection;
 
 constexpr CommandSpec kSubcommands[] = {

@@ -371,7 +371,6 @@ void ring_help(Call& call, ClusterView&) {
 }
 
 constexpr uint64_t kSteering = kAdmin | kNoScript | kStale;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kRingSubcommands[] = {
     {"colocate", -3, kSteering, kAdminSlow, {}, clustered<ring_colocate>},

@@ -35,14 +35,15 @@ void confirm(Call& call, ChannelKind kind, std::string_view word, const std::str
     call.reply.integer(static_cast<int64_t>(counted_with(call.client, kind)));
 }
 
-void listen(Call& call, ChannelKind kind) {
-    auto& names = call.client.listens_to[static_cast<size_t>(kind)];
+template <ChannelKind kKind>
+void listen(Call& call) {
+    auto& names = call.client.listens_to[static_cast<size_t>(kKind)];
     for (const std::string_view name : call.args.subspan(1)) {
         if (names.emplace(name).second) {
-            call.node.channels().listen(call.client, kind, name);
+            call.node.channels().listen(call.client, kKind, name);
             call.client.channel_bytes += name.size() + sizeof(std::string);
         }
-        confirm(call, kind, kWords[static_cast<size_t>(kind)].listen, &name);
+        confirm(call, kKind, kWords[static_cast<size_t>(kKind)].listen, &name);
     }
     note_listening(call.client);
 }
@@ -57,44 +58,27 @@ void leave_one(Call& call, ChannelKind kind, std::string_view name) {
     confirm(call, kind, kWords[static_cast<size_t>(kind)].leave, &name);
 }
 
-void leave(Call& call, ChannelKind kind) {
+template <ChannelKind kKind>
+void leave(Call& call) {
     if (call.args.size() > 1) {
-        for (const std::string_view name : call.args.subspan(1)) leave_one(call, kind, name);
+        for (const std::string_view name : call.args.subspan(1)) leave_one(call, kKind, name);
     } else {
-        const auto all = call.client.listens_to[static_cast<size_t>(kind)];
-        for (const std::string& name : all) leave_one(call, kind, name);
-        if (all.empty()) confirm(call, kind, kWords[static_cast<size_t>(kind)].leave, nullptr);
+        const auto all = call.client.listens_to[static_cast<size_t>(kKind)];
+        for (const std::string& name : all) leave_one(call, kKind, name);
+        if (all.empty()) confirm(call, kKind, kWords[static_cast<size_t>(kKind)].leave, nullptr);
     }
     note_listening(call.client);
 }
 
-void subscribe(Call& call) {
-    listen(call, ChannelKind::channel);
-}
-void psubscribe(Call& call) {
-    listen(call, ChannelKind::pattern);
-}
-void ssubscribe(Call& call) {
-    listen(call, ChannelKind::shard);
-}
-void unsubscribe(Call& call) {
-    leave(call, ChannelKind::channel);
-}
-void punsubscribe(Call& call) {
-    leave(call, ChannelKind::pattern);
-}
-void sunsubscribe(Call& call) {
-    leave(call, ChannelKind::shard);
-}
-
-void publish_to(Call& call, ChannelKind kind) {
+template <ChannelKind kKind>
+void publish_to(Call& call) {
     if (call.client.in_multi)
         if (const auto receivers =
-                call.node.clients().publish_after_commit(call.client, kind, call.args[1], call.args[2]))
+                call.node.clients().publish_after_commit(call.client, kKind, call.args[1], call.args[2]))
             return call.reply.integer(static_cast<int64_t>(*receivers));
-    const size_t receivers = call.node.channels().publish(kind, call.args[1], call.args[2]) +
-                             call.node.channels().remote_receivers(call.client, kind, call.args[1]);
-    if (ClusterView* const cluster = call.node.cluster()) cluster->publish(kind, call.args[1], call.args[2]);
+    const size_t receivers = call.node.channels().publish(kKind, call.args[1], call.args[2]) +
+                             call.node.channels().remote_receivers(call.client, kKind, call.args[1]);
+    if (ClusterView* const cluster = call.node.cluster()) cluster->publish(kKind, call.args[1], call.args[2]);
     // As in Redis, a publisher gets its own message before the reply. Within EXEC or a script the message
     // would be taken for the reply.
     if (is_listening(call.client) && !call.client.in_multi)
@@ -102,41 +86,23 @@ void publish_to(Call& call, ChannelKind kind) {
     call.reply.integer(static_cast<int64_t>(receivers));
 }
 
-void publish(Call& call) {
-    publish_to(call, ChannelKind::channel);
-}
-void spublish(Call& call) {
-    publish_to(call, ChannelKind::shard);
-}
-
-void list_names(Call& call, ChannelKind kind) {
+template <ChannelKind kKind>
+void list_names(Call& call) {
     if (call.args.size() > 3) return reply_too_many_words(call, "PUBSUB");
     const std::string_view matching = call.args.size() == 3 ? call.args[2] : std::string_view();
-    const std::vector<std::string> names = call.node.channels().names(call.client, kind, matching);
+    const std::vector<std::string> names = call.node.channels().names(call.client, kKind, matching);
     call.reply.array(names.size());
     for (const std::string& name : names) call.reply.bulk(name);
 }
 
-void count_listeners(Call& call, ChannelKind kind) {
+template <ChannelKind kKind>
+void count_listeners(Call& call) {
     const Args names = call.args.subspan(2);
     call.reply.array(names.size() * 2);
     for (const std::string_view name : names) {
         call.reply.bulk(name);
-        call.reply.integer(static_cast<int64_t>(call.node.channels().listeners(call.client, kind, name)));
+        call.reply.integer(static_cast<int64_t>(call.node.channels().listeners(call.client, kKind, name)));
     }
-}
-
-void channels(Call& call) {
-    list_names(call, ChannelKind::channel);
-}
-void shardchannels(Call& call) {
-    list_names(call, ChannelKind::shard);
-}
-void numsub(Call& call) {
-    count_listeners(call, ChannelKind::channel);
-}
-void shardnumsub(Call& call) {
-    count_listeners(call, ChannelKind::shard);
 }
 
 void numpat(Call& call) {
@@ -168,25 +134,31 @@ constexpr uint64_t kSlowPubsub = kCatPubsub | kCatSlow;
 constexpr uint64_t kFastPubsub = kCatPubsub | kCatFast;
 
 constexpr CommandSpec kSubcommands[] = {
-    {"channels", -2, kAsks, kSlowPubsub, {}, channels},
+    {"channels", -2, kAsks, kSlowPubsub, {}, list_names<ChannelKind::channel>},
     {"help", 2, kLoading | kStale, kCatSlow, {}, help},
     {"numpat", 2, kAsks, kSlowPubsub, {}, numpat},
-    {"numsub", -2, kAsks, kSlowPubsub, {}, numsub},
-    {"shardchannels", -2, kAsks, kSlowPubsub, {}, shardchannels},
-    {"shardnumsub", -2, kAsks, kSlowPubsub, {}, shardnumsub},
+    {"numsub", -2, kAsks, kSlowPubsub, {}, count_listeners<ChannelKind::channel>},
+    {"shardchannels", -2, kAsks, kSlowPubsub, {}, list_names<ChannelKind::shard>},
+    {"shardnumsub", -2, kAsks, kSlowPubsub, {}, count_listeners<ChannelKind::shard>},
 };
 
 constexpr CommandSpec kCommands[] = {
-    {"psubscribe", -2, kListens | kSubscribes | kTakesPatterns, kSlowPubsub, {}, psubscribe},
-    always_replicated({"publish", 3, kAsks | kFast | kPublishes, kFastPubsub, {}, publish},
-                      replicate_verbatim),
+    {"psubscribe",
+     -2,
+     kListens | kSubscribes | kTakesPatterns,
+     kSlowPubsub,
+     {},
+     listen<ChannelKind::pattern>},
+    always_replicated(
+        {"publish", 3, kAsks | kFast | kPublishes, kFastPubsub, {}, publish_to<ChannelKind::channel>},
+        replicate_verbatim),
     {"pubsub", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
-    {"punsubscribe", -1, kListens, kSlowPubsub, {}, punsubscribe},
-    {"spublish", 3, kAsks | kFast | kPublishes, kFastPubsub, kOneChannel, spublish},
-    {"ssubscribe", -2, kListens | kSubscribes, kSlowPubsub, kManyChannels, ssubscribe},
-    {"subscribe", -2, kListens | kSubscribes, kSlowPubsub, {}, subscribe},
-    {"sunsubscribe", -1, kListens, kSlowPubsub, kManyChannels, sunsubscribe},
-    {"unsubscribe", -1, kListens, kSlowPubsub, {}, unsubscribe},
+    {"punsubscribe", -1, kListens, kSlowPubsub, {}, leave<ChannelKind::pattern>},
+    {"spublish", 3, kAsks | kFast | kPublishes, kFastPubsub, kOneChannel, publish_to<ChannelKind::shard>},
+    {"ssubscribe", -2, kListens | kSubscribes, kSlowPubsub, kManyChannels, listen<ChannelKind::shard>},
+    {"subscribe", -2, kListens | kSubscribes, kSlowPubsub, {}, listen<ChannelKind::channel>},
+    {"sunsubscribe", -1, kListens, kSlowPubsub, kManyChannels, leave<ChannelKind::shard>},
+    {"unsubscribe", -1, kListens, kSlowPubsub, {}, leave<ChannelKind::channel>},
 };
 
 }  // namespace pubsub_cc

@@ -155,10 +155,11 @@ bool read_expire_options(Call& call, Condition& condition, Args& names) {
     return !conflicts || refuse_with(call, "ERR Multiple condition flags specified");
 }
 
-void expire_fields(Call& call, ExpiryUnit unit) {
+template <ExpiryUnit kUnit>
+void expire_fields(Call& call) {
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return;
-    const auto at_ms = field_expiry_time(call, call.args[2], unit);
+    const auto at_ms = field_expiry_time(call, call.args[2], kUnit);
     if (!at_ms) return;
     Condition condition = Condition::none;
     Args names;
@@ -174,19 +175,6 @@ void expire_fields(Call& call, ExpiryUnit unit) {
             call.reply.integer(goes ? expire_field(call, found->fields, name, *at_ms) : kConditionNotMet);
             return goes;
         });
-}
-
-void hexpire(Call& call) {
-    expire_fields(call, ExpiryUnit::seconds);
-}
-void hpexpire(Call& call) {
-    expire_fields(call, ExpiryUnit::milliseconds);
-}
-void hexpireat(Call& call) {
-    expire_fields(call, ExpiryUnit::at_seconds);
-}
-void hpexpireat(Call& call) {
-    expire_fields(call, ExpiryUnit::at_milliseconds);
 }
 
 /// Replies with tell(expiry time) for each field.
@@ -399,9 +387,9 @@ constexpr uint64_t kReadFast = kCatRead | kCatHash | kCatFast;
 constexpr uint64_t kWriteFast = kCatWrite | kCatHash | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"hexpire", -6, kWrite | kFast, kWriteFast, kUpdates, hexpire}, {'h', hexpire_events, kThenDel},
-             replicate_fields),
-    on_write({"hexpireat", -6, kWrite | kFast, kWriteFast, kUpdates, hexpireat},
+    on_write({"hexpire", -6, kWrite | kFast, kWriteFast, kUpdates, expire_fields<ExpiryUnit::seconds>},
+             {'h', hexpire_events, kThenDel}, replicate_fields),
+    on_write({"hexpireat", -6, kWrite | kFast, kWriteFast, kUpdates, expire_fields<ExpiryUnit::at_seconds>},
              {'h', hexpireat_events<1000>, kThenDel}, replicate_fields),
     {"hexpiretime", -5, kReadonly | kFast, kReadFast, kReads, hexpiretime},
     on_write({"hgetdel", -5, kWrite | kFast, kWriteFast, kReadsAndDeletes, hgetdel}, {'h', "hdel", kThenDel},
@@ -410,10 +398,11 @@ constexpr CommandSpec kCommands[] = {
              replicate_fields),
     on_write({"hpersist", -5, kWrite | kFast, kWriteFast, kUpdates, hpersist}, {'h', "hpersist"},
              replicate_fields),
-    on_write({"hpexpire", -6, kWrite | kFast, kWriteFast, kUpdates, hpexpire},
+    on_write({"hpexpire", -6, kWrite | kFast, kWriteFast, kUpdates, expire_fields<ExpiryUnit::milliseconds>},
              {'h', hexpire_events, kThenDel}, replicate_fields),
-    on_write({"hpexpireat", -6, kWrite | kFast, kWriteFast, kUpdates, hpexpireat},
-             {'h', hexpireat_events<1>, kThenDel}, replicate_fields),
+    on_write(
+        {"hpexpireat", -6, kWrite | kFast, kWriteFast, kUpdates, expire_fields<ExpiryUnit::at_milliseconds>},
+        {'h', hexpireat_events<1>, kThenDel}, replicate_fields),
     {"hpexpiretime", -5, kReadonly | kFast, kReadFast, kReads, hpexpiretime},
     {"hpttl", -5, kReadonly | kFast, kReadFast, kReads, hpttl},
     on_write({"hsetex", -6, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, hsetex},

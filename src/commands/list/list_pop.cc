@@ -27,7 +27,8 @@ void reply_and_pop(Call& call, ListValue& list, ListEnd end, size_t count) {
     list.erase(left ? 0 : list.size() - count, count);
 }
 
-void pop(Call& call, ListEnd end) {
+template <ListEnd kEnd>
+void pop(Call& call) {
     const std::string_view key = call.args[1];
     const bool many = call.args.size() == 3;
     if (call.args.size() > 3)
@@ -45,19 +46,13 @@ void pop(Call& call, ListEnd end) {
     const size_t taken = std::min(static_cast<size_t>(count), found->list.size());
     if (many) call.reply.array(taken);
     if (taken == 0) return;
-    reply_and_pop(call, found->list, end, taken);
+    reply_and_pop(call, found->list, kEnd, taken);
     store_list(call, key, *found, false);
 }
 
-void lpop(Call& call) {
-    pop(call, ListEnd::left);
-}
-void rpop(Call& call) {
-    pop(call, ListEnd::right);
-}
-
 /// BLPOP key [key ...] timeout
-void pop_or_wait(Call& call, ListEnd end) {
+template <ListEnd kEnd>
+void pop_or_wait(Call& call) {
     const auto deadline_ms = seconds_deadline(call, call.args.back());
     if (!deadline_ms) return;
     for (const std::string_view key : call.args.subspan(1, call.args.size() - 2)) {
@@ -66,17 +61,10 @@ void pop_or_wait(Call& call, ListEnd end) {
         if (!found->exists) continue;
         call.reply.array(2);
         call.reply.bulk(key);
-        reply_and_pop(call, found->list, end, 1);
+        reply_and_pop(call, found->list, kEnd, 1);
         return store_list(call, key, *found, false);
     }
     wait_for_elements(call, *deadline_ms, &ReplyWriter::null_array);
-}
-
-void blpop(Call& call) {
-    pop_or_wait(call, ListEnd::left);
-}
-void brpop(Call& call) {
-    pop_or_wait(call, ListEnd::right);
 }
 
 /// `args`: numkeys key [key ...] LEFT|RIGHT [COUNT count]
@@ -253,10 +241,10 @@ constexpr CommandSpec kCommands[] = {
     restated(on_write({"blmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits, kPopsOneOfLater, blmpop},
                       {'l', blmpop_events, kThenDel}, replicate_blmpop),
              restate_mpop<2>),
-    restated(on_write({"blpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, blpop},
+    restated(on_write({"blpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, pop_or_wait<ListEnd::left>},
                       {'l', "lpop", kThenDel}, replicate_blpop),
              restate_pop<true, 1>),
-    restated(on_write({"brpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, brpop},
+    restated(on_write({"brpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, pop_or_wait<ListEnd::right>},
                       {'l', "rpop", kThenDel}, replicate_brpop),
              restate_pop<false, 1>),
     restated(on_write({"brpoplpush", 4, kWrite | kDenyOom | kBlocking, kWaits, kMoves, brpoplpush},
@@ -268,10 +256,10 @@ constexpr CommandSpec kCommands[] = {
     restated(on_write({"lmpop", -4, kWrite | kMovableKeys, kWriteSlow, kPopsOneOf, lmpop},
                       {'l', lmpop_events, kThenDel}, replicate_verbatim),
              restate_mpop<1>),
-    restated(on_write({"lpop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, lpop},
+    restated(on_write({"lpop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, pop<ListEnd::left>},
                       {'l', "lpop", kThenDel}, replicate_verbatim),
              restate_pop<true, 0>),
-    restated(on_write({"rpop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, rpop},
+    restated(on_write({"rpop", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, pop<ListEnd::right>},
                       {'l', "rpop", kThenDel}, replicate_verbatim),
              restate_pop<false, 0>),
     restated(on_write({"rpoplpush", 3, kWrite | kDenyOom, kWriteSlow, kMoves, rpoplpush},

@@ -152,7 +152,6 @@ void help(Call& call) {
 }
 
 constexpr uint64_t kAdminAlways = kAdmin | kNoScript | kLoading | kStale;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kSubcommands[] = {
     {"get", -3, kAdminAlways, kAdminSlow, {}, get},

@@ -228,8 +228,6 @@ void with_tracker(Call& call) {
     call.reply.error(kUsageNotMeasured);
 }
 
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
-
 constexpr CommandSpec kSubcommands[] = {
     {"get", 2, kAdmin | kNoScript, kAdminSlow, {}, with_tracker<get>},
     {"help", 2, kLoading | kStale, kCatSlow, {}, help},

@@ -212,7 +212,6 @@ void help(Call& call) {
 }
 
 constexpr uint64_t kAdminAlways = kAdmin | kNoScript | kLoading | kStale;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kSubcommands[] = {
     {"doctor", 2, kAdminAlways, kAdminSlow, {}, doctor},

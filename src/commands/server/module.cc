@@ -40,7 +40,6 @@ void help(Call& call) {
 }
 
 constexpr uint64_t kLoads = kAdmin | kNoScript | kNoAsyncLoading | kProtected;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kSubcommands[] = {
     {"help", 2, kLoading | kStale, kCatSlow, {}, help}, {"list", 2, kAdmin | kNoScript, kAdminSlow, {}, list},

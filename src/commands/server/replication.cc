@@ -94,7 +94,6 @@ void sync(Call& call) {
     follow(call, {}, 0);
 }
 
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 constexpr uint64_t kOfReplicas = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti | kLocksAll;
 
 constexpr CommandSpec kCommands[] = {

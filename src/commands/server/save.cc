@@ -87,7 +87,6 @@ void bgrewriteaof(Call& call) {
 }
 
 constexpr uint64_t kSaving = kAdmin | kNoScript | kNoAsyncLoading;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kCommands[] = {
     {"bgrewriteaof", 1, kSaving, kAdminSlow, {}, bgrewriteaof},

@@ -175,7 +175,6 @@ void monitor(Call& call) {
 
 constexpr uint64_t kFlushes = kWrite | kLocksAll;
 constexpr uint64_t kFlushing = kCatKeyspace | kCatWrite | kCatSlow | kCatDangerous;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 constexpr uint64_t kFollowing = kAdmin | kNoScript | kStale | kNoAsyncLoading | kLocksAll;
 
 constexpr CommandSpec kCommands[] = {

@@ -111,7 +111,6 @@ void commandlog_help(Call& call) {
 }
 
 constexpr uint64_t kAdminAlways = kAdmin | kLoading | kStale;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kSubcommands[] = {
     {"get", -2, kAdminAlways, kAdminSlow, {}, get},

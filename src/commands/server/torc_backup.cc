@@ -155,7 +155,6 @@ void help(Call& call) {
 }
 
 constexpr uint64_t kCopying = kAdmin | kNoScript | kNoMulti | kStale;
-constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kSubcommands[] = {
     {"close", 3, kCopying, kAdminSlow, {}, with_access<close_lease>},

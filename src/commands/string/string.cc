@@ -103,18 +103,12 @@ void setnx(Call& call) {
     call.reply.integer(1);
 }
 
-void set_with_expiry(Call& call, ExpiryUnit unit) {
-    const auto at_ms = expiry_time(call, call.args[2], unit);
+template <ExpiryUnit kUnit>
+void set_with_expiry(Call& call) {
+    const auto at_ms = expiry_time(call, call.args[2], kUnit);
     if (!at_ms) return;
     store(call, call.args[1], call.args[3], *at_ms);
     call.reply.ok();
-}
-
-void setex(Call& call) {
-    set_with_expiry(call, ExpiryUnit::seconds);
-}
-void psetex(Call& call) {
-    set_with_expiry(call, ExpiryUnit::milliseconds);
 }
 
 void get(Call& call) {
@@ -344,12 +338,14 @@ constexpr CommandSpec kCommands[] = {
                    Spread::by_keys, GatherKind::ok)),
     on_write({"msetnx", -3, kWrite | kDenyOom, kWriteSlow, kInsertsMany, msetnx}, overwriting({'$', "set"}),
              replicate_values),
-    blind<Blindness::overwrites>(on_write({"psetex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, psetex},
-                                          overwriting({'$', setex_events}), replicate_values)),
+    blind<Blindness::overwrites>(on_write(
+        {"psetex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, set_with_expiry<ExpiryUnit::milliseconds>},
+        overwriting({'$', setex_events}), replicate_values)),
     blind_if(set_blindness, on_write({"set", -3, kWrite | kDenyOom, kWriteSlow, kSets, set, {}, set_keys},
                                      overwriting({'$', set_events}), replicate_values)),
-    blind<Blindness::overwrites>(on_write({"setex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, setex},
-                                          overwriting({'$', setex_events}), replicate_values)),
+    blind<Blindness::overwrites>(on_write(
+        {"setex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, set_with_expiry<ExpiryUnit::seconds>},
+        overwriting({'$', setex_events}), replicate_values)),
     on_write({"setnx", 3, kWrite | kDenyOom | kFast, kWriteFast, kCreates, setnx}, {'$', "set"},
              replicate_values),
     on_write({"setrange", 4, kWrite | kDenyOom, kWriteSlow, kUpdates, setrange}, {'$', "setrange"},

@@ -261,22 +261,17 @@ void zrangestore(Call& call) {
         call.reply.integer(static_cast<int64_t>(ranks.size()));
 }
 
-void count(Call& call, By by) {
-    const auto range = parse_range(call, by, call.args[2], call.args[3]);
+template <By kBy>
+void count(Call& call) {
+    const auto range = parse_range(call, kBy, call.args[2], call.args[3]);
     if (!range) return;
     const auto found = find_zset(call, call.args[1]);
     if (found) call.reply.integer(static_cast<int64_t>(range->ranks_in(found->value).size()));
 }
 
-void zcount(Call& call) {
-    count(call, By::score);
-}
-void zlexcount(Call& call) {
-    count(call, By::lex);
-}
-
-void remove(Call& call, By by) {
-    const auto range = parse_range(call, by, call.args[2], call.args[3]);
+template <By kBy>
+void remove(Call& call) {
+    const auto range = parse_range(call, kBy, call.args[2], call.args[3]);
     if (!range) return;
     auto found = find_zset_to_change(call, call.args[1]);
     if (!found) return;
@@ -290,16 +285,6 @@ void remove(Call& call, By by) {
     call.reply.integer(static_cast<int64_t>(ranks.size()));
 }
 
-void zremrangebyrank(Call& call) {
-    remove(call, By::rank);
-}
-void zremrangebyscore(Call& call) {
-    remove(call, By::score);
-}
-void zremrangebylex(Call& call) {
-    remove(call, By::lex);
-}
-
 constexpr KeySpec kTargetAndSource[] = {
     {.flags = kKeyOW | kKeyUpdate},
     {.flags = kKeyRO | kKeyAccess, .begin_index = 2},
@@ -309,18 +294,18 @@ constexpr uint64_t kReadSlow = kCatRead | kCatSortedSet | kCatSlow;
 constexpr uint64_t kWriteSlow = kCatWrite | kCatSortedSet | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
-    {"zcount", 4, kReadonly | kFast, kReadFast, kReads, zcount},
-    {"zlexcount", 4, kReadonly | kFast, kReadFast, kReads, zlexcount},
+    {"zcount", 4, kReadonly | kFast, kReadFast, kReads, count<By::score>},
+    {"zlexcount", 4, kReadonly | kFast, kReadFast, kReads, count<By::lex>},
     {"zrange", -4, kReadonly, kReadSlow, kReads, zrange},
     {"zrangebylex", -4, kReadonly, kReadSlow, kReads, zrangebylex},
     {"zrangebyscore", -4, kReadonly, kReadSlow, kReads, zrangebyscore},
     on_write({"zrangestore", -5, kWrite | kDenyOom, kWriteSlow, kTargetAndSource, zrangestore},
              overwriting({'z', "zrangestore"}), replicate_values),
-    on_write({"zremrangebylex", 4, kWrite, kWriteSlow, kDeletes, zremrangebylex},
+    on_write({"zremrangebylex", 4, kWrite, kWriteSlow, kDeletes, remove<By::lex>},
              {'z', "zremrangebylex", kThenDel}, replicate_verbatim),
-    on_write({"zremrangebyrank", 4, kWrite, kWriteSlow, kDeletes, zremrangebyrank},
+    on_write({"zremrangebyrank", 4, kWrite, kWriteSlow, kDeletes, remove<By::rank>},
              {'z', "zremrangebyrank", kThenDel}, replicate_verbatim),
-    on_write({"zremrangebyscore", 4, kWrite, kWriteSlow, kDeletes, zremrangebyscore},
+    on_write({"zremrangebyscore", 4, kWrite, kWriteSlow, kDeletes, remove<By::score>},
              {'z', "zremrangebyscore", kThenDel}, replicate_verbatim),
     {"zrevrange", -4, kReadonly, kReadSlow, kReads, zrevrange},
     {"zrevrangebylex", -4, kReadonly, kReadSlow, kReads, zrevrangebylex},
