@@ -84,17 +84,12 @@ void xnack(Call& call) {
     Release release;
     if (const std::string error = parse_release(call.args, release); !error.empty())
         return call.reply.error(error);
-    std::vector<StreamId> ids;
-    ids.reserve(release.ids.size());
-    for (const std::string_view word : release.ids) {
-        const auto id = stream_id_argument(call, word);
-        if (!id) return;
-        ids.push_back(*id);
-    }
+    const auto ids = stream_id_arguments(call, release.ids);
+    if (!ids) return;
     StreamGroup& group = found->group;
     const StreamNotes notes(call, call.args[1]);
     int64_t released = 0, first_ms = 0;
-    for (const StreamId id : ids) {
+    for (const StreamId id : *ids) {
         const auto before = group.pending().find(id);
         const bool exists = found->found.stream.contains(id);
         if (!before && !(release.force && exists)) continue;

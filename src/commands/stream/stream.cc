@@ -320,14 +320,10 @@ void xdel(Call& call) {
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
     if (!found->exists) return call.reply.integer(0);
-    std::vector<StreamId> ids;
-    for (const std::string_view word : call.args.subspan(2)) {
-        const auto id = stream_id_argument(call, word);
-        if (!id) return;
-        ids.push_back(*id);
-    }
+    const auto ids = stream_id_arguments(call, call.args.subspan(2));
+    if (!ids) return;
     int64_t removed = 0;
-    for (const StreamId id : ids) removed += found->stream.erase(id) ? 1 : 0;
+    for (const StreamId id : *ids) removed += found->stream.erase(id) ? 1 : 0;
     if (removed != 0) store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     call.reply.integer(removed);
 }

@@ -60,6 +60,17 @@ std::optional<StreamId> stream_id_argument(Call& call, std::string_view word, ui
     return id;
 }
 
+std::optional<std::vector<StreamId>> stream_id_arguments(Call& call, Args words) {
+    std::vector<StreamId> ids;
+    ids.reserve(words.size());
+    for (const std::string_view word : words) {
+        const auto id = stream_id_argument(call, word);
+        if (!id) return std::nullopt;
+        ids.push_back(*id);
+    }
+    return ids;
+}
+
 std::optional<StreamRange> stream_range_argument(Call& call, std::string_view first, std::string_view last) {
     StreamRange range;
     constexpr uint64_t kMax = std::numeric_limits<uint64_t>::max();

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "commands/call.h"
 #include "types/stream/stream_groups.h"
@@ -41,6 +42,7 @@ void store_stream(Call& call, std::string_view key, FoundStream& found,
 std::optional<StreamId> parse_stream_id(std::string_view word, uint64_t sequence = 0);
 /// Parses an id. Returns nothing after replying with an error.
 std::optional<StreamId> stream_id_argument(Call& call, std::string_view word, uint64_t sequence = 0);
+std::optional<std::vector<StreamId>> stream_id_arguments(Call& call, Args words);
 
 /// START and END of a range: `-`, `+`, an id, or `(` and an id that is left out.
 struct StreamRange {

@@ -174,14 +174,10 @@ void xack(Call& call) {
     if (!found) return;
     auto group = found->stream.groups().find(call.args[2]);
     if (!group) return call.reply.integer(0);
-    std::vector<StreamId> ids;
-    for (const std::string_view word : call.args.subspan(3)) {
-        const auto id = stream_id_argument(call, word);
-        if (!id) return;
-        ids.push_back(*id);
-    }
+    const auto ids = stream_id_arguments(call, call.args.subspan(3));
+    if (!ids) return;
     int64_t known = 0;
-    for (const StreamId id : ids) known += group->acknowledge(id) ? 1 : 0;
+    for (const StreamId id : *ids) known += group->acknowledge(id) ? 1 : 0;
     if (known != 0) {
         found->stream.groups().put(*group);
         store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);

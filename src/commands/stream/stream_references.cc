@@ -96,11 +96,9 @@ std::optional<Removal> removal_arguments(Call& call, size_t first, bool exists) 
         reply_outcomes(call, std::vector<int64_t>(removal.words.size(), kNotThere));
         return std::nullopt;
     }
-    for (const std::string_view word : removal.words) {
-        const auto id = stream_id_argument(call, word);
-        if (!id) return std::nullopt;
-        removal.ids.push_back(*id);
-    }
+    auto ids = stream_id_arguments(call, removal.words);
+    if (!ids) return std::nullopt;
+    removal.ids = std::move(*ids);
     return removal;
 }
 
