@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/config/config_file.h"
+#include "base/text/split.h"
 #include "commands/absent_commands.h"
 #include "commands/command_table.h"
 
@@ -14,10 +15,8 @@ Result<RenamedCommands> RenamedCommands::parse(std::string_view lines) {
     const auto bad = [](std::string_view why) {
         return fail(ErrorKind::invalid, fmt::format("rename-command: {}", why));
     };
-    for (std::string_view rest = lines; !rest.empty();) {
-        const size_t end = std::min(rest.find('\n'), rest.size());
-        const auto words = split_config_words(rest.substr(0, end));
-        rest.remove_prefix(std::min(end + 1, rest.size()));
+    for (const std::string_view line : split_at(lines, "\n")) {
+        const auto words = split_config_words(line);
         if (!words || words->empty() || words->size() > 2) return bad("expected a command and its new name");
         const CommandSpec* const spec =
             renamed.meaning((*words)[0], CommandTable::instance().find((*words)[0]));

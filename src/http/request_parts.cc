@@ -8,6 +8,7 @@
 #include <charconv>
 
 #include "base/text/ascii.h"
+#include "base/text/split.h"
 
 namespace torc {
 namespace {
@@ -56,9 +57,7 @@ std::string_view without_port(std::string_view host) {
 
 Form parse_form(std::string_view text) {
     Form form;
-    while (!text.empty()) {
-        const std::string_view field = text.substr(0, text.find('&'));
-        text.remove_prefix(std::min(field.size() + 1, text.size()));
+    for (const std::string_view field : split_at(text, "&")) {
         const size_t equals = std::min(field.find('='), field.size());
         if (field.empty()) continue;
         form[decoded(field.substr(0, equals))] = decoded(field.substr(std::min(equals + 1, field.size())));

@@ -8,6 +8,7 @@
 #include "base/config/config_file.h"
 #include "base/io/disk.h"
 #include "base/text/ascii.h"
+#include "base/text/split.h"
 #include "rdb/mapped_file.h"
 #include "resp/number.h"
 
@@ -29,9 +30,7 @@ Result<std::vector<std::string>> parse_append_only_manifest(std::string_view tex
     std::vector<std::string> names;
     bool has_base = false;
     int64_t last_sequence = 0;
-    while (!text.empty()) {
-        const std::string_view line = text.substr(0, text.find('\n'));
-        text.remove_prefix(line.size() + 1);
+    for (const std::string_view line : split_at(text, "\n")) {
         const auto refuse = [line](std::string_view what) {
             return fail(ErrorKind::corrupt, fmt::format("{}: {:?}", what, line.substr(0, 200)));
         };

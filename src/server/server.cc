@@ -5,7 +5,6 @@
 #include <csignal>
 #include <cstdlib>
 #include <future>
-#include <sstream>
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -17,6 +16,7 @@
 #include "base/io/file_cache.h"
 #include "base/io/log.h"
 #include "base/random/secure_random.h"
+#include "base/text/split.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "commands/cluster/port_view.h"
@@ -60,16 +60,9 @@ constexpr int64_t kRecallWaitNs = 250'000'000;
 /// Where the bus port is unless `cluster-port` says otherwise, as with Redis Cluster.
 constexpr int kBusPortOffset = 10000;
 
-std::vector<std::string> words(const std::string& text) {
-    std::istringstream stream(text);
-    std::vector<std::string> result;
-    for (std::string word; stream >> word;) result.push_back(word);
-    return result;
-}
-
 Listener::Options listener_options(const Config& config) {
     Listener::Options options;
-    options.bind = words(config.text("bind"));
+    options.bind = words_in(config.text("bind"));
     options.port = std::atoi(config.text("port").c_str());
     options.backlog = std::atoi(config.text("tcp-backlog").c_str());
     options.unix_path = file_to_create(config, "unixsocket");
@@ -106,7 +99,7 @@ bool cluster_clients_use_tls(const Config& config) {
 /// On the addresses that clients use too.
 Result<Listener::Options> bus_options(const Config& config) {
     Listener::Options options;
-    options.bind = words(config.text("bind"));
+    options.bind = words_in(config.text("bind"));
     options.backlog = std::atoi(config.text("tcp-backlog").c_str());
     options.port_directive = "cluster-port";
     options.port = std::atoi(config.text("cluster-port").c_str());
@@ -276,7 +269,7 @@ Result<void> Server::open_http() {
     options.port_directive = "http-port";
     options.bind_directive = "http-bind";
     options.port = std::atoi(config_.text("http-port").c_str());
-    options.bind = words(config_.text("http-bind"));
+    options.bind = words_in(config_.text("http-bind"));
     if (options.port == 0) return {};
     http_loop_ = std::make_unique<HttpLoop>(*node_, [this](int fd, std::unique_ptr<ClientState> client) {
         least_busy_loop().adopt(fd, std::move(client));

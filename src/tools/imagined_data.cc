@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text/split.h"
 #include "tools/quantity_arguments.h"
 
 namespace torc {
@@ -82,11 +83,8 @@ Result<ImaginedKeys> parse_imagined(std::string_view text) {
     constexpr std::string_view kTypes[] = {"string", "hash", "list", "set", "zset", "stream"};
     if (std::ranges::find(kTypes, keys.type) == std::end(kTypes)) return wrong(kExpected);
     text.remove_prefix(std::min(text.size(), keys.type.size() + 1));
-    while (!text.empty()) {
-        const std::string_view figure = text.substr(0, text.find(','));
+    for (const std::string_view figure : split_at(text, ","))
         if (const auto set = set_figure(keys, figure); !set) return wrong(set.error().message);
-        text.remove_prefix(std::min(text.size(), figure.size() + 1));
-    }
     return keys;
 }
 

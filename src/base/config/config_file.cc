@@ -17,6 +17,7 @@
 #include "base/config/directive.h"
 #include "base/config/plain_text.h"
 #include "base/text/quoted_words.h"
+#include "base/text/split.h"
 
 namespace torc {
 namespace {
@@ -205,8 +206,7 @@ Error config_error(const ConfigLine& line, std::string_view problem) {
 }
 
 bool config_has_secrets(std::string_view text) {
-    std::istringstream lines{std::string(text)};
-    for (std::string line; std::getline(lines, line);) {
+    for (const std::string_view line : split_at(text, "\n")) {
         if (!secret_directive_in(line)) continue;
         const auto words = split_config_words(line);
         if (!words || (words->size() > 1 && !(*words)[1].empty())) return true;

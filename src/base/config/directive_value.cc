@@ -17,6 +17,7 @@
 #include "base/memory/machine_limits.h"
 #include "base/text/ascii.h"
 #include "base/text/quantity.h"
+#include "base/text/split.h"
 
 namespace torc {
 namespace {
@@ -147,20 +148,10 @@ Result<std::string> accept_save_points(Words words, std::string_view current, bo
 // "normal 0 0 0 slave 268435456 67108864 60 pubsub ..." in this order; "replica" is another word for slave.
 constexpr std::array<std::string_view, 3> kClientClasses = {"normal", "slave", "pubsub"};
 
-std::vector<std::string> split_spaces(std::string_view text) {
-    std::vector<std::string> words;
-    while (!text.empty()) {
-        const size_t end = std::min(text.find(' '), text.size());
-        if (end > 0) words.emplace_back(text.substr(0, end));
-        text.remove_prefix(std::min(end + 1, text.size()));
-    }
-    return words;
-}
-
 Result<std::string> accept_output_limits(Words words, std::string_view current) {
     if (words.empty() || words.size() % 4 != 0)
         return invalid("Wrong number of arguments in buffer limit configuration.");
-    std::vector<std::string> limits = split_spaces(current);
+    std::vector<std::string> limits = words_in(current);
     for (size_t i = 0; i < words.size(); i += 4) {
         const std::string_view name = word_is(words[i], "replica") ? "slave" : std::string_view(words[i]);
         const auto found = std::ranges::find_if(
@@ -276,7 +267,7 @@ Result<std::string> accept_path(std::string_view word) {
 }
 
 void publish_output_limits(std::string_view canonical, LiveSettings& live) {
-    const std::vector<std::string> limits = split_spaces(canonical);
+    const std::vector<std::string> limits = words_in(canonical);
     OutputLimit* const classes[] = {&live.output_normal, &live.output_replica, &live.output_pubsub};
     for (size_t i = 0; i < kClientClasses.size(); ++i) {
         classes[i]->hard_bytes = *parse_number(limits[i * 4 + 1]);

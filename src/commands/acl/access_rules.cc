@@ -10,6 +10,7 @@
 #include "base/hashing/sha.h"
 #include "base/secret.h"
 #include "base/text/glob.h"
+#include "base/text/split.h"
 #include "commands/absent_commands.h"
 #include "commands/command_table.h"
 #include "commands/server/command_info.h"
@@ -76,13 +77,7 @@ struct Commands {
 }  // namespace
 
 std::vector<std::string> split_rules(std::string_view line) {
-    std::vector<std::string> words;
-    while (!line.empty()) {
-        const size_t end = std::min(line.find_first_of(kBetweenRules), line.size());
-        if (end != 0) words.emplace_back(line.substr(0, end));
-        line.remove_prefix(std::min(end + 1, line.size()));
-    }
-    return words;
+    return words_in(line, kBetweenRules);
 }
 
 std::string full_command_name(const CommandSpec& spec) {

@@ -8,6 +8,7 @@
 #include "base/config/plain_text.h"
 #include "base/config/settings_file.h"
 #include "base/io/disk.h"
+#include "base/text/split.h"
 #include "commands/args.h"
 #include "commands/clients.h"
 
@@ -219,10 +220,7 @@ Result<void> UserTable::load(const std::string& path) {
     if (!text) return fail(text.error().kind, fmt::format("{}: {}", path, text.error().message));
     std::map<std::string, AccessRules, std::less<>> read;
     size_t number = 0;
-    for (std::string_view rest = *text; !rest.empty();) {
-        const size_t end = std::min(rest.find('\n'), rest.size());
-        const std::string_view line = rest.substr(0, end);
-        rest.remove_prefix(std::min(end + 1, rest.size()));
+    for (const std::string_view line : split_at(*text, "\n")) {
         ++number;
         const std::vector<std::string> words = split_rules(line);
         if (words.empty() || words[0].starts_with('#')) continue;

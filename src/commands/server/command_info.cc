@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "base/text/split.h"
 #include "commands/args.h"
 #include "commands/command_table.h"
 #include "commands/docs/command_docs.h"
@@ -200,11 +201,8 @@ void reply_tips(ReplyWriter& reply, const CommandSpec& spec, std::string_view na
     const CommandDoc* doc = find_command_doc(name);
     const size_t mark = reply.begin_deferred();
     size_t count = reply_spread_tips(reply, spec);
-    std::string_view rest = doc == nullptr ? std::string_view() : doc->tips;
-    while (!rest.empty()) {
-        const size_t end = std::min(rest.find(' '), rest.size());
-        reply.bulk(rest.substr(0, end));
-        rest.remove_prefix(std::min(end + 1, rest.size()));
+    for (const std::string_view tip : split_at(doc == nullptr ? std::string_view() : doc->tips, " ")) {
+        reply.bulk(tip);
         ++count;
     }
     reply.end_deferred_set(mark, count);

@@ -8,6 +8,7 @@
 
 #include "base/config/config.h"
 #include "base/config/config_file.h"
+#include "base/text/split.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "commands/acl/user_table.h"
@@ -462,10 +463,7 @@ void latencystats(const InfoSource& from, InfoText& out) {
     const std::string percents = from.node.config().text("latency-tracking-info-percentiles");
     for (const CommandLatency& latency : from.node.command_stats().latencies({})) {
         std::string shown;
-        for (size_t at = 0; at < percents.size();) {
-            const size_t end = std::min(percents.find(' ', at), percents.size());
-            const std::string percent = percents.substr(at, end - at);
-            at = end + 1;
+        for (const std::string& percent : words_in(percents)) {
             if (!shown.empty()) shown += ',';
             shown += fmt::format("p{}={:.3f}", percent, percentile(latency, std::stod(percent)));
         }
