@@ -7,6 +7,7 @@
 #include "base/config/consistency.h"
 #include "base/config/directive.h"
 #include "base/config/module_lines.h"
+#include "base/text/ascii.h"
 
 namespace torc {
 namespace {
@@ -87,13 +88,6 @@ constexpr Directive integer(std::string_view name, std::string_view by_default, 
 constexpr Directive memory(std::string_view name, std::string_view by_default, int64_t min, int64_t max) {
     return number(Kind::memory, name, by_default, min, max);
 }
-constexpr Directive memory_or_percent(std::string_view name, std::string_view by_default, int64_t min,
-                                      int64_t max) {
-    return number(Kind::memory_or_percent, name, by_default, min, max);
-}
-constexpr Directive octal(std::string_view name, std::string_view by_default, int64_t min, int64_t max) {
-    return number(Kind::octal, name, by_default, min, max);
-}
 constexpr Directive choice(std::string_view name, std::string_view by_default,
                            std::span<const Choice> allowed) {
     return row(Kind::choice, name, by_default).with([allowed](Directive& d) { d.allowed = allowed; });
@@ -113,24 +107,6 @@ constexpr Directive path(std::string_view name, std::string_view by_default) {
 }
 constexpr Directive words(std::string_view name, std::string_view by_default) {
     return row(Kind::words, name, by_default);
-}
-constexpr Directive save_points(std::string_view name, std::string_view by_default) {
-    return row(Kind::save_points, name, by_default);
-}
-constexpr Directive output_limits(std::string_view name, std::string_view by_default) {
-    return row(Kind::output_limits, name, by_default);
-}
-constexpr Directive keyspace_events(std::string_view name, std::string_view by_default) {
-    return row(Kind::keyspace_events, name, by_default);
-}
-constexpr Directive percentiles(std::string_view name, std::string_view by_default) {
-    return row(Kind::percentiles, name, by_default);
-}
-constexpr Directive key_policies(std::string_view name, std::string_view by_default) {
-    return row(Kind::key_policies, name, by_default);
-}
-constexpr Directive oom_score_values(std::string_view name, std::string_view by_default) {
-    return row(Kind::oom_score_values, name, by_default);
 }
 
 // clang-format off
@@ -162,7 +138,7 @@ constexpr Directive kDirectives[] = {
     integer("tls-auto-reload-interval", "1", 0, kMaxInt),
     yes_no("protected-mode", "yes").live(&LiveSettings::protected_mode),
     text("unixsocket", "").fixed(),
-    octal("unixsocketperm", "0", 0, 0777).fixed(),
+    number(Kind::octal, "unixsocketperm", "0", 0, 0777).fixed(),
     text("unixsocketgroup", "").fixed(),
     integer("tcp-backlog", "511", 0, kMaxInt).fixed(),
     integer("timeout", "0", 0, kMaxInt).live(&LiveSettings::timeout_seconds),
@@ -191,7 +167,7 @@ constexpr Directive kDirectives[] = {
     yes_no("crash-memcheck-enabled", "yes").no_effect(),
     yes_no("disable-thp", "yes").fixed().no_effect(),
     choice("oom-score-adj", "no", kOomScoreAdjust).no_effect(),
-    oom_score_values("oom-score-adj-values", "0 200 800").no_effect(),
+    row(Kind::oom_score_values, "oom-score-adj-values", "0 200 800").no_effect(),
     text("server_cpulist", "").alias("server-cpulist").fixed().no_effect(),
     text("bio_cpulist", "").alias("bio-cpulist").fixed().no_effect(),
     text("aof_rewrite_cpulist", "").alias("aof-rewrite-cpulist").fixed().no_effect(),
@@ -237,7 +213,7 @@ constexpr Directive kDirectives[] = {
     choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy),
     integer("maxmemory-samples", "5", 1, kMaxInt).live(&LiveSettings::maxmemory_samples),
     integer("maxmemory-eviction-tenacity", "10", 0, 100).no_effect(),
-    memory_or_percent("maxmemory-clients", "0", 0, kMax).live(&LiveSettings::maxmemory_clients),
+    number(Kind::memory_or_percent, "maxmemory-clients", "0", 0, kMax).live(&LiveSettings::maxmemory_clients),
     integer("lfu-log-factor", "10", 0, kMaxInt).live(&LiveSettings::lfu_log_factor),
     integer("lfu-decay-time", "1", 0, kMaxInt).live(&LiveSettings::lfu_decay_time_minutes),
     yes_no("lazyfree-lazy-eviction", "no").no_effect(),
@@ -255,10 +231,10 @@ constexpr Directive kDirectives[] = {
     yes_no("jemalloc-bg-thread", "yes").no_effect(),
     // ---- Clients and limits
     memory("max-reply-size", "1073741824", 1 << 20, kMax).live(&LiveSettings::max_reply_bytes).share(),
-    output_limits("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
+    row(Kind::output_limits, "client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
     memory("client-query-buffer-limit", "1073741824", 1 << 20, kMax).live(&LiveSettings::client_query_buffer_limit_bytes),
     memory("proto-max-bulk-len", "536870912", 1 << 20, kMax).live(&LiveSettings::proto_max_bulk_bytes).share(),
-    keyspace_events("notify-keyspace-events", ""),
+    row(Kind::keyspace_events, "notify-keyspace-events", ""),
     integer("tracking-table-max-keys", "1000000", 0, kMax),
     // ---- Security
     text("requirepass", "").secret(),
@@ -285,9 +261,9 @@ constexpr Directive kDirectives[] = {
     yes_no("key-memory-histograms", "no").no_effect().hide(),
     integer("latency-monitor-threshold", "0", 0, kMax).live(&LiveSettings::latency_monitor_threshold_ms),
     yes_no("latency-tracking", "yes").live(&LiveSettings::latency_tracking),
-    percentiles("latency-tracking-info-percentiles", "50 99 99.9"),
+    row(Kind::percentiles, "latency-tracking-info-percentiles", "50 99 99.9"),
     // ---- Backups, Redis' files and replication
-    save_points("save", "3600 1 300 100 60 10000"),
+    row(Kind::save_points, "save", "3600 1 300 100 60 10000"),
     text("dbfilename", "dump.rdb").protect(),
     choice("rdb-on-save", "auto", kRdbOnSave),
     yes_no("rdbcompression", "yes"),
@@ -354,7 +330,7 @@ constexpr Directive kDirectives[] = {
     choice("cluster-keyspace-scope", "cluster", kKeyspaceScopes).live(&LiveSettings::keyspace_scope),
     choice("sibling-policy", "keep", kSiblingPolicies).live(&LiveSettings::sibling_policy),
     integer("max-siblings", "100", 1, 10000).live(&LiveSettings::max_siblings),
-    key_policies("key-policy", ""),
+    row(Kind::key_policies, "key-policy", ""),
     integer("cluster-request-timeout", "2000", 10, 600000).live(&LiveSettings::cluster_request_timeout_ms),
     integer("tombstone-horizon", "3600", 1, kMaxInt).live(&LiveSettings::tombstone_horizon_seconds),
     choice("early-reaping", "auto", kEarlyReaping),
@@ -453,22 +429,10 @@ constexpr Directive kDirectives[] = {
 // clang-format on
 
 // Directives of Redis that ask for something which Torc doesn't do: staying silent about them would be a lie.
-struct Refused {
-    std::string_view name;
-    std::string_view why;
-};
-constexpr Refused kRefused[] = {
-    {"loadmodule", kOtherModuleRefusal},
-};
 
 /// Of older versions of Redis, which its later ones pass over as well.
 constexpr std::string_view kForgotten[] = {"lua-replicate-commands", "list-max-ziplist-entries",
                                            "list-max-ziplist-value"};
-
-bool same_word(std::string_view a, std::string_view b) {
-    return std::ranges::equal(
-        a, b, [](unsigned char x, unsigned char y) { return std::tolower(x) == std::tolower(y); });
-}
 
 // How many letters have to be changed, added or dropped to turn one word into the other (Levenshtein).
 size_t distance(std::string_view a, std::string_view b) {
@@ -494,21 +458,18 @@ std::span<const Directive> all_directives() {
 
 const Directive* find_directive(std::string_view name) {
     for (const Directive& directive : kDirectives)
-        if (same_word(name, directive.name) ||
-            (!directive.other_name.empty() && same_word(name, directive.other_name)))
+        if (word_is(name, directive.name) ||
+            (!directive.other_name.empty() && word_is(name, directive.other_name)))
             return &directive;
     return nullptr;
 }
 
 bool is_forgotten(std::string_view name) {
-    return std::ranges::any_of(kForgotten, [name](std::string_view old) { return same_word(name, old); });
+    return std::ranges::any_of(kForgotten, [name](std::string_view old) { return word_is(name, old); });
 }
 
 std::string_view why_refused(std::string_view name) {
-    for (const Refused& refused : kRefused)
-        if (refused.name.ends_with('-') ? name.starts_with(refused.name) : same_word(name, refused.name))
-            return refused.why;
-    return {};
+    return word_is(name, "loadmodule") ? kOtherModuleRefusal : std::string_view();
 }
 
 std::string remedy_for_unknown(std::string_view name) {

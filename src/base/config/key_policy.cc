@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <type_traits>
 
 #include "base/config/config_file.h"
 #include "base/config/directive_value.h"
@@ -32,14 +33,10 @@ std::optional<int64_t> number_of_copies(std::string_view word) {
     return word[0] - '0';
 }
 
-std::string word_of(Consistency level) {
-    return std::string(name_of(level));
-}
-std::string word_of(SiblingPolicy policy) {
-    return std::string(name_of(policy));
-}
-std::string word_of(SloppyQuorum choice) {
-    return std::string(name_of(choice));
+template <class Named>
+    requires std::is_enum_v<Named>
+std::string word_of(Named value) {
+    return std::string(name_of(value));
 }
 std::string word_of(bool value) {
     return value ? "yes" : "no";
