@@ -28,21 +28,6 @@ char* write_count(char* to, char kind, size_t count) {
     return write_line_end(std::to_chars(to + 1, to + kMaxCountBytes, count).ptr);
 }
 
-/// Reads back what write_count() wrote.
-size_t take_count(std::string_view& from) {
-    size_t count = 0;
-    std::from_chars(from.data() + 1, from.data() + from.size(), count);
-    from.remove_prefix(from.find('\n') + 1);
-    return count;
-}
-
-std::string_view take_bulk(std::string_view& from) {
-    const size_t size = take_count(from);
-    const std::string_view word = from.substr(0, size);
-    from.remove_prefix(size + 2);
-    return word;
-}
-
 }  // namespace
 
 std::vector<std::string_view> Login::command() const {
@@ -140,14 +125,15 @@ void CommandPipe::count_refusals(std::string_view reply) {
 /// Returns the name and the first argument of the command whose reply was read last.
 std::string CommandPipe::answered_command() {
     constexpr size_t kMaxShownBytes = 512;
-    std::string_view rest = std::string_view(written_).substr(written_at_);
+    const std::string_view written = written_;
     for (; written_number_ + 1 < sent_ - waiting_; ++written_number_)
-        for (size_t words = take_count(rest); words > 0; --words) take_bulk(rest);
-    written_at_ = written_.size() - rest.size();
-    const size_t words = take_count(rest);
-    std::string name(take_bulk(rest).substr(0, kMaxShownBytes));
+        written_at_ += reply_size(written.substr(written_at_));
+    ReplyReader command(written.substr(written_at_));
+    const auto next_word = [&command] { return command.next().value().text.substr(0, kMaxShownBytes); };
+    const size_t words = command.next().value().count;
+    std::string name(next_word());
     std::ranges::replace_if(name, [](char c) { return c < ' '; }, '?');
-    return words == 1 ? name : fmt::format("{} {:?}", name, take_bulk(rest).substr(0, kMaxShownBytes));
+    return words == 1 ? name : fmt::format("{} {:?}", name, next_word());
 }
 
 Result<std::vector<std::string>> CommandPipe::ask_all(const std::vector<Words>& commands) {

@@ -5,7 +5,7 @@
 
 #include "health/diagnosis.h"
 #include "http/reply_json.h"
-#include "resp/number.h"
+#include "resp/reply_tree.h"
 
 namespace torc {
 namespace {
@@ -138,11 +138,6 @@ struct KeyStep {
     std::vector<SizedKey> keys;
 };
 
-int64_t integer_of(std::string_view reply) {
-    if (!reply.starts_with(':')) return 0;  // gone meanwhile
-    return parse_integer(reply.substr(1, reply.size() - 3)).value_or(0);
-}
-
 HttpOutcome show_keys(const KeyStep& step, const std::vector<std::string>& types) {
     std::string json = "{\"cursor\":" + json_string(step.cursor) +
                        ",\"keys-seen\":" + std::to_string(step.looked_at) + ",\"largest\":[";
@@ -156,7 +151,7 @@ HttpOutcome show_keys(const KeyStep& step, const std::vector<std::string>& types
 }
 
 HttpOutcome keep_largest(const std::shared_ptr<KeyStep>& step, const std::vector<std::string>& sizes) {
-    for (size_t i = 0; i < step->keys.size(); ++i) step->keys[i].bytes = integer_of(sizes[i + 1]);
+    for (size_t i = 0; i < step->keys.size(); ++i) step->keys[i].bytes = reply_tree(sizes[i + 1]).number();
     std::erase_if(step->keys, [](const SizedKey& key) { return key.bytes == 0; });
     std::ranges::sort(step->keys, std::greater(), &SizedKey::bytes);
     if (step->keys.size() > kLargestKept) step->keys.resize(kLargestKept);

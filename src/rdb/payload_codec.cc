@@ -1,9 +1,10 @@
 #include "rdb/payload_codec.h"
 
-#include <charconv>
 #include <limits>
+#include <utility>
 
 #include "base/bytes/lzf.h"
+#include "resp/number.h"
 
 namespace torc {
 namespace {
@@ -15,7 +16,6 @@ enum Encoding : unsigned char { kInt8 = 0, kInt16 = 1, kInt32 = 2, kLzf = 3 };
 
 // Below this Redis doesn't try to compress, and above this not to find an integer.
 constexpr size_t kCompressAbove = 20;
-constexpr size_t kIntegerMaxChars = 11;
 // LZF must save at least this much to be taken.
 constexpr size_t kMinSaving = 4;
 
@@ -25,26 +25,11 @@ void append_be(std::string& out, T value) {
         out.push_back(static_cast<char>(value >> shift));
 }
 
-/// Returns the integer if the bytes are its canonical decimal form.
-std::optional<int32_t> as_integer(std::string_view bytes) {
-    if (bytes.empty() || bytes.size() > kIntegerMaxChars) return std::nullopt;
-    int32_t value = 0;
-    const auto parsed = std::from_chars(bytes.data(), bytes.data() + bytes.size(), value);
-    if (parsed.ec != std::errc{} || parsed.ptr != bytes.data() + bytes.size()) return std::nullopt;
-    if (std::to_string(value) != bytes) return std::nullopt;
-    return value;
-}
-
-template <class T>
-bool fits(int32_t value) {
-    return value >= std::numeric_limits<T>::min() && value <= std::numeric_limits<T>::max();
-}
-
 void append_integer(std::string& out, int32_t value) {
-    if (fits<int8_t>(value)) {
+    if (std::in_range<int8_t>(value)) {
         out.push_back(static_cast<char>(kSpecial | kInt8));
         append_le(out, static_cast<int8_t>(value));
-    } else if (fits<int16_t>(value)) {
+    } else if (std::in_range<int16_t>(value)) {
         out.push_back(static_cast<char>(kSpecial | kInt16));
         append_le(out, static_cast<int16_t>(value));
     } else {
@@ -103,7 +88,8 @@ void append_length(std::string& out, uint64_t length) {
 }
 
 void append_string(std::string& out, std::string_view bytes, bool compress) {
-    if (const auto integer = as_integer(bytes)) return append_integer(out, *integer);
+    if (const auto integer = parse_integer(bytes); integer && std::in_range<int32_t>(*integer))
+        return append_integer(out, static_cast<int32_t>(*integer));
     if (compress && bytes.size() > kCompressAbove) {
         if (const auto packed = lzf_compress(bytes, bytes.size() - kMinSaving)) {
             out.push_back(static_cast<char>(kSpecial | kLzf));

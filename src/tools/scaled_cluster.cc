@@ -36,9 +36,7 @@ double largest_share_of(const std::vector<double>& parts) {
 
 ScaledCluster::ScaledCluster(std::vector<std::string> addresses, std::string user, ServerOptions options)
     : configured_(std::move(addresses)), user_(std::move(user)), options_(std::move(options)) {
-    std::array<std::byte, 16> bytes;
-    fill_secure_random(bytes);
-    for (const std::byte byte : bytes) own_mark_ += fmt::format("{:02x}", static_cast<unsigned>(byte));
+    own_mark_ = secure_random_hex(16);
 }
 
 Result<void> ScaledCluster::connect() {

@@ -23,6 +23,7 @@
 #include "base/io/file_cache.h"
 #include "base/io/file_owner.h"
 #include "base/io/log.h"
+#include "base/io/owned_fd.h"
 
 namespace torc {
 namespace {
@@ -64,24 +65,9 @@ int repeat_when_interrupted(Call call) {
     return result;
 }
 
-class Descriptor {
-  public:
-    explicit Descriptor(int fd) : fd_(fd) {}
-    Descriptor(const Descriptor&) = delete;
-    Descriptor& operator=(const Descriptor&) = delete;
-    Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-    ~Descriptor() {
-        if (fd_ >= 0) ::close(fd_);
-    }
-    int get() const { return fd_; }
-
-  private:
-    int fd_;
-};
-
 class PosixFile : public File {
   public:
-    PosixFile(Descriptor fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
+    PosixFile(OwnedFd fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
 
     Result<void> write_at(uint64_t offset, std::span<const std::string_view> pieces) override {
         std::array<iovec, kPiecesPerCall> vectors;
@@ -173,21 +159,21 @@ class PosixFile : public File {
   private:
     static constexpr unsigned kPiecesPerCall = 64;
 
-    Descriptor fd_;
+    OwnedFd fd_;
     std::string path_;
 };
 
 class PosixLock : public DirectoryLock {
   public:
-    explicit PosixLock(Descriptor fd) : fd_(std::move(fd)) {}
+    explicit PosixLock(OwnedFd fd) : fd_(std::move(fd)) {}
 
   private:
-    Descriptor fd_;  // closing it releases the lock
+    OwnedFd fd_;  // closing it releases the lock
 };
 
 /// Some file systems (of networks, mostly) know no fsync of a directory, and order names by themselves.
 Result<void> sync_names(const std::string& path) {
-    const Descriptor fd(
+    const OwnedFd fd(
         repeat_when_interrupted([&] { return ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); }));
     if (fd.get() < 0) return system_error(errno, "cannot sync directory", path);
     if (repeat_when_interrupted([&] { return ::fsync(fd.get()); }) == 0) return {};
@@ -275,7 +261,7 @@ class PosixDisk : public Disk {
 
     Result<std::unique_ptr<DirectoryLock>> lock_directory(const std::string& path) override {
         const std::string name = path + "/LOCK";
-        Descriptor fd(::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
+        OwnedFd fd(::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
         if (fd.get() < 0) return system_error(errno, "cannot open", name);
         give_to_folder_owner(name);
         return lock(std::move(fd), LOCK_EX, path, name);
@@ -283,7 +269,7 @@ class PosixDisk : public Disk {
 
     Result<std::unique_ptr<DirectoryLock>> lock_for_looking(const std::string& path) override {
         const std::string name = path + "/LOCK";
-        Descriptor fd(::open(name.c_str(), O_RDONLY | O_CLOEXEC));
+        OwnedFd fd(::open(name.c_str(), O_RDONLY | O_CLOEXEC));
         // A server makes the file before anything else: without it there's nobody to be kept away.
         if (fd.get() < 0 && errno == ENOENT) return std::make_unique<PosixLock>(std::move(fd));
         if (fd.get() < 0) return system_error(errno, "cannot open", name);
@@ -302,7 +288,7 @@ class PosixDisk : public Disk {
 
     std::string boot_id() override {
         // The kernel reports size 0 for its files, so read_file() can't be used.
-        const Descriptor fd(::open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC));
+        const OwnedFd fd(::open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC));
         std::array<char, 64> text{};
         const ssize_t read = fd.get() < 0 ? -1 : ::read(fd.get(), text.data(), text.size());
         if (read <= 0) return {};
@@ -312,7 +298,7 @@ class PosixDisk : public Disk {
     }
 
   private:
-    static Result<std::unique_ptr<DirectoryLock>> lock(Descriptor fd, int how, const std::string& path,
+    static Result<std::unique_ptr<DirectoryLock>> lock(OwnedFd fd, int how, const std::string& path,
                                                        const std::string& name) {
         if (repeat_when_interrupted([&] { return ::flock(fd.get(), how | LOCK_NB); }) == 0)
             return std::make_unique<PosixLock>(std::move(fd));
@@ -330,7 +316,7 @@ class PosixDisk : public Disk {
 
     static Result<std::unique_ptr<File>> open_with(const std::string& path, int flags,
                                                    std::string_view what, mode_t mode = 0644) {
-        Descriptor fd(repeat_when_interrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, mode); }));
+        OwnedFd fd(repeat_when_interrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, mode); }));
         if (fd.get() < 0) return system_error(errno, what, path);
         if ((flags & O_CREAT) != 0) give_to_folder_owner(path);
         return std::make_unique<PosixFile>(std::move(fd), path);

@@ -10,10 +10,6 @@
 
 namespace torc {
 
-LogFileSink::~LogFileSink() {
-    if (fd_ >= 0) ::close(fd_);
-}
-
 Result<void> LogFileSink::reopen() {
     std::lock_guard lock(mutex_);
     return open_locked();
@@ -26,15 +22,14 @@ Result<void> LogFileSink::open_locked() {
                     fmt::format("Can't open the log file {}: {}. Check the `logfile` directive", path_,
                                 std::strerror(errno)));
     }
-    if (fd_ >= 0) ::close(fd_);
-    fd_ = fd;
+    fd_ = OwnedFd(fd);
     return {};
 }
 
 bool LogFileSink::moved_away() const {
     struct stat named{}, open{};
     if (::stat(path_.c_str(), &named) != 0) return true;
-    return ::fstat(fd_, &open) != 0 || named.st_ino != open.st_ino || named.st_dev != open.st_dev;
+    return ::fstat(fd_.get(), &open) != 0 || named.st_ino != open.st_ino || named.st_dev != open.st_dev;
 }
 
 void LogFileSink::sink_it_(const spdlog::details::log_msg& message) {
@@ -46,7 +41,7 @@ void LogFileSink::sink_it_(const spdlog::details::log_msg& message) {
     spdlog::memory_buf_t line;
     formatter_->format(message, line);
     // A full disk loses lines, never the server.
-    (void)!::write(fd_, line.data(), line.size());
+    (void)!::write(fd_.get(), line.data(), line.size());
 }
 
 }  // namespace torc

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <string>
 
+#include "base/io/owned_fd.h"
 #include "base/result.h"
 
 namespace torc {
@@ -16,7 +17,6 @@ namespace torc {
 class LogFileSink final : public spdlog::sinks::base_sink<std::mutex> {
   public:
     explicit LogFileSink(std::string path) : path_(std::move(path)) {}
-    ~LogFileSink() override;
 
     /// Opens the path (anew). On failure the file that was open stays in use.
     Result<void> reopen();
@@ -30,7 +30,7 @@ class LogFileSink final : public spdlog::sinks::base_sink<std::mutex> {
     bool moved_away() const;
 
     const std::string path_;
-    int fd_ = -1;
+    OwnedFd fd_;
     std::chrono::steady_clock::time_point next_look_{};
 };
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string>
 
 namespace torc {
 
@@ -12,5 +13,8 @@ void fill_secure_random(std::span<std::byte> bytes);
 
 /// Returns a seed for an Rng that should differ from run to run.
 uint64_t secure_random_seed();
+
+/// Returns that many random bytes, each as two hexadecimal digits in lower case.
+std::string secure_random_hex(size_t bytes);
 
 }  // namespace torc

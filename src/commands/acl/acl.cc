@@ -197,10 +197,7 @@ void genpass(Call& call) {
             fmt::format("ERR ACL GENPASS argument must be the number of bits for the output password, a "
                         "positive number up to {}",
                         kMostBits));
-    std::array<std::byte, kMostBits / 8> bytes;
-    fill_secure_random(bytes);
-    std::string password;
-    for (const std::byte byte : bytes) password += fmt::format("{:02x}", std::to_integer<unsigned>(byte));
+    const std::string password = secure_random_hex(kMostBits / 8);
     call.reply.bulk(std::string_view(password).substr(0, static_cast<size_t>((*bits + 3) / 4)));
 }
 

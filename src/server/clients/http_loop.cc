@@ -31,14 +31,6 @@ unsigned status_of(const IoError& error) {
     return error.category() == http::make_error_code(http::error::bad_method).category() ? 400 : 0;
 }
 
-std::string random_token() {
-    std::array<std::byte, 16> bytes;
-    fill_secure_random(bytes);
-    std::string token;
-    for (const std::byte byte : bytes) token += fmt::format("{:02x}", std::to_integer<unsigned>(byte));
-    return token;
-}
-
 std::string text_of(beast::string_view view) {
     return {view.data(), view.size()};
 }
@@ -178,7 +170,7 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
 
 HttpLoop::HttpLoop(Node& node, HttpCommandRun::Adopt adopt)
     : site_(
-          node.view(), [&node] { return node.why_not_ready(); }, random_token()),
+          node.view(), [&node] { return node.why_not_ready(); }, secure_random_hex(16)),
       adopt_(std::move(adopt)),
       listener_(
           context_, [this](int fd, std::unique_ptr<ClientState> client) { accept(fd, std::move(client)); },
