@@ -7,6 +7,7 @@
 #include "engine/all_shards_locked.h"
 #include "engine/format/manifest.h"
 #include "engine/maintenance/backup.h"
+#include "tests/engine/make_backup.h"
 #include "tests/engine/paged_store.h"
 
 namespace torc {

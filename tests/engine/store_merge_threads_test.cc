@@ -5,6 +5,7 @@
 #include "base/random/rng.h"
 #include "engine/check/directory_check.h"
 #include "engine/maintenance/backup.h"
+#include "tests/engine/make_backup.h"
 #include "tests/engine/tiered_store.h"
 
 namespace torc {

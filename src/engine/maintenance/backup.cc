@@ -226,15 +226,4 @@ void BackupJob::abandon() {
     (void)remove_draft(disk_, draft_);  // the next backup tries again
 }
 
-Result<BackupReport> make_backup(SegmentSet& segments, Log& log, const std::string& target,
-                                 std::span<const std::string_view> others) {
-    const auto job = BackupJob::begin(segments, log, target, others);
-    if (!job) return fail(job.error());
-    for (;;) {
-        const auto is_done = (*job)->step();
-        if (!is_done) return fail(is_done.error());
-        if (*is_done) return (*job)->report();
-    }
-}
-
 }  // namespace torc

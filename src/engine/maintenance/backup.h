@@ -74,10 +74,6 @@ class BackupJob {
     BackupReport report_;
 };
 
-/// Runs a BackupJob to its end.
-Result<BackupReport> make_backup(SegmentSet& segments, Log& log, const std::string& target,
-                                 std::span<const std::string_view> others = {});
-
 /// Removes the oldest backups beside `newest`, a path from backup_path(), until `keep` are left. `newest`
 /// itself stays, and so does a backup that a server or `torc check` is using. A folder without a readable
 /// manifest is no backup. Returns the paths that it removed.

@@ -8,6 +8,7 @@
 #include "engine/check/directory_check.h"
 #include "engine/check/directory_files.h"
 #include "tests/engine/linkless_disk.h"
+#include "tests/engine/make_backup.h"
 #include "tests/engine/mini_store.h"
 
 namespace torc {

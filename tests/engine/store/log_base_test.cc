@@ -1,6 +1,7 @@
 // Switching the log on is atomic: a restart finds either the previous save or the new one.
 #include "engine/format/pages.h"
 #include "engine/maintenance/backup.h"
+#include "tests/engine/make_backup.h"
 #include "tests/engine/tiered_store.h"
 
 namespace torc {
@@ -109,7 +110,7 @@ TEST(LogBase, CompactionAndBackupsLeaveAnUnfinishedBaseAlone) {
     ASSERT_FALSE(t.store->set_log_enabled(true));
     t.disk.set_capacity(UINT64_MAX);
     t.compact();
-    EXPECT_FALSE(make_backup(t.store->segments(), t.store->log(), "data/backups/one", {}));
+    EXPECT_FALSE(make_backup(t.store->segments(), t.store->log(), "data/backups/one"));
     t.disk.crash();
     t.model = t.saved;
     t.reopen_and_check(false);
