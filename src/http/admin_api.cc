@@ -152,7 +152,7 @@ HttpOutcome show_keys(const KeyStep& step, const std::vector<std::string>& types
 
 HttpOutcome keep_largest(const std::shared_ptr<KeyStep>& step, const std::vector<std::string>& sizes) {
     for (size_t i = 0; i < step->keys.size(); ++i) step->keys[i].bytes = reply_tree(sizes[i + 1]).number();
-    std::erase_if(step->keys, [](const SizedKey& key) { return key.bytes == 0; });
+    std::erase_if(step->keys, [](const SizedKey& key) { return key.bytes == 0; });  // gone meanwhile
     std::ranges::sort(step->keys, std::greater(), &SizedKey::bytes);
     if (step->keys.size() > kLargestKept) step->keys.resize(kLargestKept);
     HttpCommands types{{{"SELECT", step->db}},

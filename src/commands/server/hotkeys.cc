@@ -178,7 +178,7 @@ void get(Call& call, HotKeysView& hot_keys) {
     const HotKeyOptions& options = report.options;
     const HotKeyTotals& totals = report.totals;
     const bool has_slots = !options.slots.empty(), has_sample = has_slots && options.sample_ratio > 1;
-    call.reply.array(1);
+    call.reply.array(1);  // one report for each node, so that a proxy can join several
     FieldMap out(call.reply);
     const auto number = [&](bool is_shown, std::string_view name, auto value) {
         if (is_shown) out.field(name).integer(static_cast<int64_t>(value));
