@@ -38,15 +38,6 @@ uint64_t blocks_for(uint64_t entries) {
     return (entries + kHintEntriesPerBlock - 1) / kHintEntriesPerBlock;
 }
 
-/// The leading 64 bits of an entry's place in the order: slot, then the upper part of the hash.
-uint64_t rank_of(SlotId slot, uint64_t hash) {
-    return (static_cast<uint64_t>(slot) << 48) | (hash >> 16);
-}
-
-auto identity(const HintEntry& entry) {
-    return std::tuple(entry.slot, entry.hash, entry.hash2);
-}
-
 HintHeader make_header(const HintSummary& summary, uint64_t directory_id) {
     HintHeader header{};
     std::memcpy(header.magic, format::kHintMagic, sizeof header.magic);
@@ -269,37 +260,6 @@ Result<void> HintFile::read_blocks(uint64_t first, std::span<HintBlock> into) co
                                                         offset + i * format::kHintBlock));
     }
     return {};
-}
-
-Result<bool> HintFile::contains(SlotId slot, uint64_t hash, uint64_t hash2) const {
-    constexpr int kGuesses = 4;  // then plain halving, whatever the keys look like
-    const auto wanted = std::tuple(slot, hash, hash2);
-    const uint64_t rank = rank_of(slot, hash);
-    uint64_t low = 0, high = blocks();
-    uint64_t low_rank = 0, high_rank = rank_of(kSlots, 0);
-    HintBlock block;
-    for (int step = 0; low < high; ++step) {
-        uint64_t middle = low + (high - low) / 2;
-        if (step < kGuesses && rank > low_rank && rank < high_rank) {
-            const double share =
-                static_cast<double>(rank - low_rank) / static_cast<double>(high_rank - low_rank);
-            middle = std::min(high - 1, low + static_cast<uint64_t>(share * static_cast<double>(high - low)));
-        }
-        if (auto read = read_blocks(middle, {&block, 1}); !read) return fail(read.error());
-        const HintEntry* first = block.entries;
-        const HintEntry* last = block.entries + block.count - 1;
-        if (wanted < identity(*first)) {
-            high = middle;
-            high_rank = rank_of(first->slot, first->hash);
-        } else if (identity(*last) < wanted) {
-            low = middle + 1;
-            low_rank = rank_of(last->slot, last->hash);
-        } else {
-            return std::any_of(first, last + 1,
-                               [&](const HintEntry& entry) { return identity(entry) == wanted; });
-        }
-    }
-    return false;
 }
 
 HintReader::HintReader(const HintFile& file, size_t buffer_bytes)

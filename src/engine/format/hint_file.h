@@ -57,8 +57,6 @@ class HintFile {
 
     const HintSummary& summary() const { return summary_; }
     uint64_t blocks() const;
-    /// Whether any record of this key (by both hashes, in any database) is listed, by interpolation search.
-    Result<bool> contains(SlotId slot, uint64_t hash, uint64_t hash2) const;
     /// Reads and verifies as many blocks as `into` holds, from block `first` on.
     Result<void> read_blocks(uint64_t first, std::span<format::HintBlock> into) const;
 

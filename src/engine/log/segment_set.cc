@@ -336,24 +336,6 @@ LogAddress SegmentSet::address_of(uint64_t id, uint64_t offset) const {
     return LogAddress::of(segment.ticket.place, offset);
 }
 
-bool SegmentSet::may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
-                                std::span<const uint64_t> except) const {
-    for (const TableSegment& segment : table_.all()) {
-        const uint64_t id = segment.ticket.id;
-        if (contains(except, id) || segment.lowest_lsn >= lsn) continue;
-        if (!segment.sealed) {
-            // One that is only being filled and has nothing yet gets only newer records, if it's the log's.
-            if (segment.lowest_lsn == 0 && segment.ticket.origin == format::SegmentOrigin::log) continue;
-            return true;
-        }
-        const auto file = hints(id);
-        if (!file) return true;
-        const auto found = (*file)->contains(slot, hash, hash2);
-        if (!found || *found) return true;
-    }
-    return false;
-}
-
 bool SegmentSet::may_hold_older(Lsn lsn, std::span<const uint64_t> except) const {
     const std::vector<TableSegment> all = table_.all();
     return std::any_of(all.begin(), all.end(), [&](const TableSegment& segment) {

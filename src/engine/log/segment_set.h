@@ -200,11 +200,8 @@ class SegmentSet {
     /// Log segments that aren't sealed, by id, which is the order of their LSNs.
     std::vector<uint64_t> unsealed_log_segments() const;
 
-    /// Invariant 9: whether a segment other than `except` may hold a record of this key older than `lsn`.
-    /// True when it can't be excluded.
-    bool may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
-                        std::span<const uint64_t> except) const;
-    /// The same for any key at all: what flush and swap records ask.
+    /// Invariant 9: whether a segment other than `except` may hold a record older than `lsn`, of any key
+    /// at all: what flush and swap records ask.
     bool may_hold_older(Lsn lsn, std::span<const uint64_t> except) const;
 
     /// The segment's file, for a SegmentScanner or to read entries one by one.

@@ -120,47 +120,6 @@ TEST(HintFile, SortsEverySizeAndAnyNumberOfVersionsOfAKey) {
     }
 }
 
-TEST(HintFile, FindsEveryKeyAndNoOther) {
-    for (const SlotId slots : {SlotId{1}, SlotId{16}, SlotId{kSlots}}) {
-        SimDisk disk;
-        const auto entries = some_entries(4000, 9, slots);
-        const auto file = written(disk, entries);
-        for (const HintEntry& entry : entries) {
-            const auto found = file->contains(entry.slot, entry.hash, entry.hash2);
-            ASSERT_TRUE(found);
-            EXPECT_TRUE(*found);
-            EXPECT_FALSE(*file->contains(entry.slot, entry.hash, entry.hash2 + 1));
-        }
-        for (const HintEntry& entry : some_entries(500, 10, slots))
-            EXPECT_FALSE(*file->contains(entry.slot, entry.hash, entry.hash2));
-    }
-}
-
-TEST(HintFile, FindsKeysWhoseVersionsFillManyBlocks) {
-    SimDisk disk;
-    std::vector<HintEntry> entries(1000);
-    for (size_t i = 0; i < entries.size(); ++i) {
-        entries[i].slot = i < 20 ? 1 : 2;
-        entries[i].lsn = i;
-    }
-    const auto file = written(disk, entries);
-    EXPECT_TRUE(*file->contains(1, 0, 0));
-    EXPECT_TRUE(*file->contains(2, 0, 0));
-    EXPECT_FALSE(*file->contains(0, 0, 0));
-    EXPECT_FALSE(*file->contains(3, 0, 0));
-    EXPECT_FALSE(*file->contains(1, 0, 1));
-}
-
-TEST(HintFile, LookupsReadFewBlocks) {
-    SimDisk disk;
-    const auto entries = some_entries(85 * 200, 3);
-    const auto file = written(disk, entries);
-    const uint64_t before = disk.read_operations();
-    for (size_t i = 0; i < entries.size(); i += 50)
-        EXPECT_TRUE(*file->contains(entries[i].slot, entries[i].hash, entries[i].hash2));
-    EXPECT_LT(disk.read_operations() - before, 4 * entries.size() / 50);
-}
-
 TEST(HintFile, ABitFlippedAtEveryByteIsFound) {
     SimDisk disk;
     const auto entries = some_entries(100, 4);
@@ -196,7 +155,6 @@ TEST(HintFile, BlocksInTheWrongPlaceAreFound) {
     const auto opened = HintFile::open(disk, kPath, 5, kDirectoryId);
     ASSERT_TRUE(opened);
     EXPECT_FALSE(HintReader(**opened, 1 << 20).next());
-    EXPECT_FALSE((*opened)->contains(1, 2, 3));
 }
 
 TEST(HintFile, RefusesForeignMissingAndCutFiles) {

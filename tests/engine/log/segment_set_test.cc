@@ -291,10 +291,10 @@ TEST(SegmentSet, AnOutputThatMayBeListedIsNotDiscarded) {
 }
 
 // Invariant 9
-TEST(SegmentSet, KnowsWhetherAnOlderRecordOfAKeyMayExist) {
+TEST(SegmentSet, KnowsWhetherAnOlderRecordMayExist) {
     LogFixture f;
     ASSERT_TRUE(f.start());
-    const Lsn a1 = f.put("a", "1");
+    f.put("a", "1");
     seal_segment(f, {{"x", "1"}});
     f.put("b", "2");
     const Lsn tombstone = f.erase("a");
@@ -302,19 +302,8 @@ TEST(SegmentSet, KnowsWhetherAnOlderRecordOfAKeyMayExist) {
     f.put("a", "3");
     ASSERT_TRUE(f.log->flush());
     SegmentSet& set = *f.set;
-    const auto older = [&](const char* name, Lsn lsn, std::vector<uint64_t> except) {
-        const KeyRef key = f.key(name);
-        return set.may_hold_older(key.slot, key.hash, second_hash(name, set.hash_seed()), lsn, except);
-    };
-    EXPECT_TRUE(older("a", tombstone, {2}));      // segment 1 has it
-    EXPECT_FALSE(older("a", tombstone, {1, 2}));  // the active one is newer
-    EXPECT_FALSE(older("a", a1, {}));
-    EXPECT_FALSE(older("b", tombstone, {2}));
     EXPECT_TRUE(set.may_hold_older(tombstone, std::vector<uint64_t>{2}));
     EXPECT_FALSE(set.may_hold_older(tombstone, std::vector<uint64_t>{1, 2}));
-    // Hints that can't be read exclude nothing.
-    f.disk.flip_bit(set.hint_path(1), format::kHintBlock + 5, 1);
-    EXPECT_TRUE(older("zzz", tombstone, {2}));
 }
 
 TEST(SegmentSet, HoldKeepsManifestAndFiles) {
