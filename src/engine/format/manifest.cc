@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/bytes/byte_reader.h"
 #include "base/bytes/coding.h"
 #include "base/crash_point.h"
 #include "base/hashing/hash.h"
@@ -18,30 +19,6 @@ constexpr size_t kSegmentBytes = 40;
 constexpr size_t kListedTableBytes = 32;
 constexpr size_t kFixedBytes = 8 + 4 + 4 + 7 * 8 + kBootIdBytes;
 constexpr uint64_t kChecksumSeed = 0x746f72636d616e31ULL;
-
-/// Takes fixed-width integers off the front; ok() turns false when the bytes run out.
-class Cursor {
-  public:
-    explicit Cursor(std::string_view bytes) : rest_(bytes) {}
-    template <class T>
-    T take() {
-        const std::string_view bytes = take_bytes(sizeof(T));
-        return ok_ ? load_le<T>(bytes.data()) : T{};
-    }
-    std::string_view take_bytes(size_t n) {
-        ok_ = ok_ && rest_.size() >= n;
-        if (!ok_) return {};
-        const std::string_view bytes = rest_.substr(0, n);
-        rest_.remove_prefix(n);
-        return bytes;
-    }
-    bool ok() const { return ok_; }
-    size_t left() const { return rest_.size(); }
-
-  private:
-    std::string_view rest_;
-    bool ok_ = true;
-};
 
 std::unexpected<Error> damaged(const std::string& path) {
     return fail(ErrorKind::corrupt,
@@ -83,40 +60,40 @@ Result<Manifest> decode_manifest(std::string_view bytes, const std::string& path
         return damaged(path);
     const std::string_view body = bytes.substr(0, bytes.size() - 8);
     if (load_le<uint64_t>(bytes.data() + body.size()) != hash64(body, kChecksumSeed)) return damaged(path);
-    Cursor cursor(body.substr(sizeof kMagic));
-    const auto version = cursor.take<uint32_t>();
+    ByteReader cursor(body.substr(sizeof kMagic));
+    const auto version = cursor.fixed<uint32_t>();
     if (version > kNewestManifest)
         return fail(ErrorKind::refused,
                     fmt::format("{}: format version {}, but this program reads up to {}; start the newer "
                                 "program that wrote it",
                                 path, version, kNewestManifest));
-    const auto tables = cursor.take<uint32_t>();
+    const auto tables = cursor.fixed<uint32_t>();
     Manifest manifest;
     manifest.version = version;
     for (uint64_t* word :
          {&manifest.directory_id, &manifest.hash_seed, &manifest.next_segment_id, &manifest.log_tail_id,
           &manifest.sealed_lsn, &manifest.highest_lsn, &manifest.databases_lsn})
-        *word = cursor.take<uint64_t>();
-    const std::string_view boot = cursor.take_bytes(kBootIdBytes);
+        *word = cursor.fixed<uint64_t>();
+    const std::string_view boot = cursor.bytes(kBootIdBytes);
     manifest.boot_id = boot.substr(0, boot.find('\0'));
-    const auto databases = cursor.take<uint32_t>();
-    const auto segments = cursor.take<uint32_t>();
+    const auto databases = cursor.fixed<uint32_t>();
+    const auto segments = cursor.fixed<uint32_t>();
     const uint64_t lists = databases + segments * uint64_t{kSegmentBytes} + tables * uint64_t{kListedTableBytes};
     if (!cursor.ok() || cursor.left() != lists) return damaged(path);
-    for (uint32_t i = 0; i < databases; ++i) manifest.databases.push_back(cursor.take<uint8_t>());
+    for (uint32_t i = 0; i < databases; ++i) manifest.databases.push_back(cursor.fixed<uint8_t>());
     for (uint32_t i = 0; i < segments; ++i) {
         ManifestSegment segment;
-        segment.id = cursor.take<uint64_t>();
-        segment.bytes = cursor.take<uint64_t>();
-        segment.lowest_lsn = cursor.take<uint64_t>();
-        segment.highest_lsn = cursor.take<uint64_t>();
-        segment.origin = static_cast<format::SegmentOrigin>(cursor.take<uint64_t>());
+        segment.id = cursor.fixed<uint64_t>();
+        segment.bytes = cursor.fixed<uint64_t>();
+        segment.lowest_lsn = cursor.fixed<uint64_t>();
+        segment.highest_lsn = cursor.fixed<uint64_t>();
+        segment.origin = static_cast<format::SegmentOrigin>(cursor.fixed<uint64_t>());
         manifest.segments.push_back(segment);
     }
     for (uint32_t i = 0; i < tables; ++i) {
         ManifestTable table;
-        for (uint64_t* word : {&table.id, &table.bytes, &table.watermark}) *word = cursor.take<uint64_t>();
-        const auto shard = cursor.take<uint64_t>();
+        for (uint64_t* word : {&table.id, &table.bytes, &table.watermark}) *word = cursor.fixed<uint64_t>();
+        const auto shard = cursor.fixed<uint64_t>();
         if (shard >= kShards || (i != 0 && shard <= manifest.tables.back().shard)) return damaged(path);
         table.shard = static_cast<ShardId>(shard);
         manifest.tables.push_back(table);

@@ -3,10 +3,11 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <charconv>
 #include <cstring>
 
 #include "base/hashing/hash.h"
+#include "base/text/ascii.h"
+#include "engine/format/own_files.h"
 
 namespace torc {
 namespace {
@@ -20,11 +21,8 @@ constexpr std::string_view kGoneSuffix = ".gone";
 
 std::optional<uint64_t> id_before(std::string_view name, std::string_view suffix) {
     if (name.size() != kIdDigits + suffix.size() || !name.ends_with(suffix)) return std::nullopt;
-    for (const char c : name.substr(0, kIdDigits))
-        if (!((c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'))) return std::nullopt;
-    uint64_t id = 0;
-    std::from_chars(name.data(), name.data() + kIdDigits, id, 16);
-    return id;
+    const std::string_view id = name.substr(0, kIdDigits);
+    return is_file_id(id) ? parse_digits<uint64_t>(id, 16) : std::nullopt;
 }
 
 uint32_t header_checksum(const SegmentHeader& header) {
