@@ -25,12 +25,16 @@ Result<std::string> read_file(Disk& disk, const std::string& path) {
     return bytes;
 }
 
+Result<std::unique_ptr<File>> create_anew(Disk& disk, const std::string& path, Readers readers) {
+    if (disk.exists(path)) {
+        if (auto removed = disk.remove(path); !removed) return fail(removed.error());
+    }
+    return readers == Readers::owner ? disk.create_private(path) : disk.create(path);
+}
+
 Result<void> replace_file(Disk& disk, const std::string& path, std::string_view bytes, Readers readers) {
     const std::string draft = path + ".tmp";
-    if (disk.exists(draft)) {
-        if (auto removed = disk.remove(draft); !removed) return removed;
-    }
-    auto file = readers == Readers::owner ? disk.create_private(draft) : disk.create(draft);
+    auto file = create_anew(disk, draft, readers);
     if (!file) return fail(file.error());
     if (auto written = (*file)->write_at(0, {&bytes, 1}); !written) return written;
     if (auto synced = (*file)->sync(); !synced) return synced;

@@ -92,6 +92,9 @@ inline bool is_same_boot(std::string_view then, std::string_view now) {
 
 /// Reads a whole small file.
 Result<std::string> read_file(Disk& disk, const std::string& path);
+/// Creates an empty file, after removing one that has the name.
+Result<std::unique_ptr<File>> create_anew(Disk& disk, const std::string& path,
+                                          Readers readers = Readers::all);
 /// Writes `bytes` to path + ".tmp", syncs, renames over path, syncs the directory.
 Result<void> replace_file(Disk& disk, const std::string& path, std::string_view bytes,
                           Readers readers = Readers::all);

@@ -76,10 +76,7 @@ class ReplacementWriter {
 
     Result<void> flush() {
         if (!file_) {
-            if (disk_.exists(path_)) {
-                if (auto removed = disk_.remove(path_); !removed) return removed;  // of a repair that died
-            }
-            auto file = disk_.create(path_);
+            auto file = create_anew(disk_, path_);  // there may be one of a repair that died
             if (!file) return fail(file.error());
             file_ = std::move(*file);
         }

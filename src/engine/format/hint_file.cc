@@ -200,10 +200,7 @@ Result<void> fill_hint_file(File& file, const HintSummary& summary, uint64_t dir
 
 Result<void> write_hint_file(Disk& disk, const std::string& path, const HintSummary& summary,
                              uint64_t directory_id, std::span<const HintEntry> entries) {
-    if (disk.exists(path)) {
-        if (auto removed = disk.remove(path); !removed) return removed;
-    }
-    auto file = disk.create(path);
+    auto file = create_anew(disk, path);
     if (!file) return fail(file.error());
     auto filled = fill_hint_file(**file, summary, directory_id, entries);
     // On a full disk a part of it would take what others need.

@@ -107,10 +107,7 @@ Result<std::shared_ptr<File>> rewrite(SegmentSet& set, const Unsynced& unsynced)
     }
     Disk& disk = set.disk();
     const std::string draft = path + ".tmp";
-    if (disk.exists(draft)) {
-        if (auto removed = disk.remove(draft); !removed) return fail(removed.error());
-    }
-    auto made = disk.create(draft);
+    auto made = create_anew(disk, draft);
     if (!made) return fail(made.error());
     if (auto copied = copy_file(*unsynced.file, **made, unsynced.written); !copied)
         return fail(copied.error());

@@ -254,10 +254,7 @@ Result<void> SourceLink::begin_snapshot() {
     log_notice(
         "Full synchronization with {}:{}: this node's data is replaced once the whole snapshot has arrived",
         primary_.host, primary_.port);
-    Disk& disk = posix_disk();
-    if (disk.exists(snapshot_path_))
-        if (auto removed = disk.remove(snapshot_path_); !removed) return removed;
-    auto made = disk.create(snapshot_path_);
+    auto made = create_anew(posix_disk(), snapshot_path_);
     if (!made) return fail(made.error());
     snapshot_ = std::move(*made);
     snapshot_bytes_ = 0;
