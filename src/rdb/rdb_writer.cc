@@ -18,7 +18,6 @@ void RdbWriter::pass_on(size_t min_bytes) {
     if (buffer_.size() < min_bytes || !state_) return;
     checksum_ = crc64(buffer_, checksum_);
     state_ = sink_(buffer_);
-    bytes_ += buffer_.size();
     buffer_.clear();
 }
 

@@ -33,7 +33,6 @@ class RdbWriter {
     Result<void> end();
 
     uint64_t keys() const { return keys_; }
-    uint64_t bytes() const { return bytes_ + buffer_.size(); }
     bool failed() const { return !state_; }
 
   private:
@@ -44,7 +43,7 @@ class RdbWriter {
     Result<void> state_;
     std::string buffer_;
     int64_t db_ = -1;
-    uint64_t keys_ = 0, bytes_ = 0, checksum_ = 0;
+    uint64_t keys_ = 0, checksum_ = 0;
 };
 
 }  // namespace torc

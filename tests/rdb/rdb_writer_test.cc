@@ -34,7 +34,6 @@ TEST_F(Writing, IsWhatTheReaderReads) {
     writer.add_key(0, "again", dump_string("", false), kNoExpiry);
     ASSERT_TRUE(writer.end());
     EXPECT_EQ(writer.keys(), 4u);
-    EXPECT_EQ(writer.bytes(), file.size());
     EXPECT_GT(pieces, 1);
 
     auto reader = RdbReader::open(file);

@@ -75,8 +75,7 @@ CompactionStats Compaction::stats() const {
             .failed_jobs = failed_jobs_.load(std::memory_order_relaxed),
             .bytes_copied = bytes_copied_.load(std::memory_order_relaxed),
             .bytes_freed = bytes_freed_.load(std::memory_order_relaxed),
-            .damaged_records = damaged_records_.load(std::memory_order_relaxed),
-            .running = running_.load(std::memory_order_relaxed)};
+            .damaged_records = damaged_records_.load(std::memory_order_relaxed)};
 }
 
 uint64_t Compaction::pinned_bytes(uint64_t id) const {
@@ -143,7 +142,6 @@ void Compaction::give_up() {
     job_->output.discard();
     job_.reset();
     phase_ = Phase::idle;
-    running_ = false;
     failed_jobs_.fetch_add(1, std::memory_order_relaxed);
     paced_until_ns_ = clock_.monotonic_ns() + kRetryUs * 1000;
 }
@@ -183,7 +181,6 @@ bool Compaction::start(const CompactionLimits& limits) {
     job_->sources = std::move(sources);
     for (const auto& info : job_->sources) job_->source_ids.push_back(info.id);
     phase_ = Phase::select;
-    running_ = true;
     return true;
 }
 
@@ -524,7 +521,6 @@ Result<void> Compaction::replace() {
     log_debug("compaction: {} segments, {} bytes -> {} bytes", job.sources.size(), before, after);
     job_.reset();
     phase_ = Phase::idle;
-    running_ = false;
     return {};
 }
 

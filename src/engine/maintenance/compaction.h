@@ -51,7 +51,6 @@ struct CompactionStats {
     uint64_t bytes_copied = 0;
     uint64_t bytes_freed = 0;  // sources less outputs
     uint64_t damaged_records = 0;
-    bool running = false;
 };
 
 class Compaction {
@@ -136,7 +135,6 @@ class Compaction {
     std::atomic<uint64_t> bytes_copied_{0};
     std::atomic<uint64_t> bytes_freed_{0};
     std::atomic<uint64_t> damaged_records_{0};
-    std::atomic<bool> running_{false};
 };
 
 }  // namespace torc

@@ -41,7 +41,6 @@ class CompactionOutput {
 
     const std::vector<uint64_t>& segment_ids() const { return ids_; }
     uint64_t bytes() const { return bytes_; }
-    bool empty() const { return ids_.empty(); }
 
   private:
     Result<void> open_segment(uint64_t max_bytes);

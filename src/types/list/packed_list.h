@@ -40,10 +40,6 @@ class Entry {
     size_t bytes_;
 };
 
-/// Bytes that this element takes.
-inline size_t entry_bytes(std::string_view element) {
-    return Entry(element).bytes();
-}
 /// Bytes of the entry that begins here, or ends here.
 inline size_t entry_bytes_at(const char* begin) {
     const auto first = static_cast<unsigned char>(begin[0]);
