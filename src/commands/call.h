@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/result.h"
 #include "commands/args.h"
 #include "commands/client_state.h"
 #include "commands/command.h"
@@ -47,6 +48,10 @@ struct Call {
 inline bool refuse_with(Call& call, std::string_view error) {
     call.reply.error(error);
     return false;
+}
+
+inline void reply_result(Call& call, const Result<void>& result) {
+    result ? call.reply.ok() : call.reply.error(result.error().message);
 }
 
 }  // namespace torc

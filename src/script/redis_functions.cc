@@ -83,9 +83,7 @@ bool run_command(lua_State* lua) {
 }  // namespace
 
 int raise_error(lua_State* lua, const char* text) {
-    lua_createtable(lua, 0, 1);
-    lua_pushstring(lua, text);
-    lua_setfield(lua, -2, "err");
+    push_error(lua, text);
     return lua_error(lua);
 }
 

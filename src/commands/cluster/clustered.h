@@ -1,4 +1,4 @@
-// Rows of commands that only make sense in a cluster, and the replies of its actions.
+// Rows of commands that only make sense in a cluster.
 #pragma once
 
 #include "commands/call.h"
@@ -27,13 +27,6 @@ void cluster_mode(Call& call) {
 /// True if INFO and HELLO report the mode `cluster`.
 inline bool reports_cluster_mode(const Call& call) {
     return call.node.cluster() != nullptr && !reports_standalone(call.client, call.node.config().live);
-}
-
-inline void reply_result(Call& call, const Result<void>& result) {
-    if (result)
-        call.reply.ok();
-    else
-        call.reply.error(result.error().message);
 }
 
 }  // namespace torc

@@ -21,10 +21,6 @@ namespace function_cc {
 
 using Library = Functions::Library;
 
-void reply_outcome(Call& call, const Result<void>& outcome) {
-    outcome ? call.reply.ok() : call.reply.error(outcome.error().message);
-}
-
 void fcall_with(Call& call, bool read_only) {
     Functions::Request request{.name = call.args[1], .read_only = read_only};
     call.node.functions().load_pending();
@@ -42,7 +38,7 @@ void fcall_ro(Call& call) {
 }
 
 void remove(Call& call) {
-    reply_outcome(call, call.node.functions().remove(call.args[2]));
+    reply_result(call, call.node.functions().remove(call.args[2]));
 }
 
 void dump(Call& call) {
@@ -56,7 +52,7 @@ void flush(Call& call) {
     if (call.args.size() > 3) return reply_too_many_words(call, "FUNCTION");
     if (call.args.size() == 3 && !is_flush_mode(call.args[2]))
         return call.reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-    reply_outcome(call, call.node.functions().remove_all());
+    reply_result(call, call.node.functions().remove_all());
 }
 
 void kill(Call& call) {
@@ -134,7 +130,7 @@ void restore(Call& call) {
     }
     const auto sources = read_functions(call.args[2]);
     if (!sources) return call.reply.error(sources.error().message);
-    reply_outcome(call, call.node.functions().restore(*sources, policy));
+    reply_result(call, call.node.functions().restore(*sources, policy));
 }
 
 void reply_running(Call& call, const Scripts::Running& running) {

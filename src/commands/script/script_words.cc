@@ -8,13 +8,9 @@ namespace torc {
 bool split_words(Call& call, Args& keys, Args& arguments, std::string_view no_number) {
     const auto count = parse_integer(call.args[2]);
     const auto given = static_cast<int64_t>(call.args.size()) - 3;
-    if (!count)
-        call.reply.error(no_number);
-    else if (*count > given)
-        call.reply.error("ERR Number of keys can't be greater than number of args");
-    else if (*count < 0)
-        call.reply.error("ERR Number of keys can't be negative");
-    if (!count || *count > given || *count < 0) return false;
+    if (!count) return refuse_with(call, no_number);
+    if (*count > given) return refuse_with(call, "ERR Number of keys can't be greater than number of args");
+    if (*count < 0) return refuse_with(call, "ERR Number of keys can't be negative");
     keys = call.args.subspan(3, static_cast<size_t>(*count));
     arguments = call.args.subspan(3 + static_cast<size_t>(*count));
     return true;
