@@ -117,6 +117,12 @@ const CommandSpec* CommandTable::find(std::string_view name) const {
     return nullptr;
 }
 
+const CommandSpec* CommandTable::row_for(Args args) const {
+    const CommandSpec* const spec = find(args[0]);
+    if (spec == nullptr || spec->subcommands.empty() || args.size() == 1) return spec;
+    return find_subcommand(*spec, args[1]);
+}
+
 const CommandSpec* CommandTable::find_subcommand(const CommandSpec& container, std::string_view name) {
     for (const CommandSpec& spec : container.subcommands)
         if (word_is(spec.name, name)) return &spec;

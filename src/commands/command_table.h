@@ -18,6 +18,7 @@ class CommandTable {
     /// Case-insensitive; null when unknown. Container commands are returned as such.
     const CommandSpec* find(std::string_view name) const;
     /// The row that runs for these args: the subcommand's row for a container with one. Null when unknown.
+    const CommandSpec* row_for(Args args) const;
     static const CommandSpec* find_subcommand(const CommandSpec& container, std::string_view name);
     const std::vector<const CommandSpec*>& all() const { return all_; }
 

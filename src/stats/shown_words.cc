@@ -14,13 +14,6 @@ bool may_have_secret_value(std::string_view name) {
     return directive == nullptr || directive->is_secret;
 }
 
-/// The row of the command that `words` begin with; null if they begin with none.
-const CommandSpec* row_at_start_of(Args words) {
-    const CommandSpec* const spec = CommandTable::instance().find(words[0]);
-    if (spec == nullptr || spec->subcommands.empty() || words.size() == 1) return spec;
-    return CommandTable::find_subcommand(*spec, words[1]);
-}
-
 }  // namespace
 
 ShownWords::ShownWords(const CommandSpec& spec, Args args) : args_(args) {
@@ -30,7 +23,7 @@ ShownWords::ShownWords(const CommandSpec& spec, Args args) : args_(args) {
     }
     // The call may be malformed, so the inner command is looked for at every position.
     for (size_t at = 1; at < args.size(); ++at) {
-        const CommandSpec* const inner = row_at_start_of(args.subspan(at));
+        const CommandSpec* const inner = CommandTable::instance().row_for(args.subspan(at));
         if (inner == nullptr || inner->secrets == Secrets::none || inner->secrets == Secrets::inner_command)
             continue;
         hide_secrets(*inner, at);

@@ -146,9 +146,7 @@ void dryrun(Call& call) {
     const auto rules = call.node.users().find(call.args[2]);
     if (rules == nullptr) return call.reply.error(fmt::format("ERR User '{}' not found", call.args[2]));
     const Args command = call.args.subspan(3);
-    const CommandSpec* spec = CommandTable::instance().find(command[0]);
-    if (spec != nullptr && !spec->subcommands.empty() && command.size() > 1)
-        spec = CommandTable::find_subcommand(*spec, command[1]);
+    const CommandSpec* const spec = CommandTable::instance().row_for(command);
     if (spec == nullptr) return call.reply.error(fmt::format("ERR Command '{}' not found", command[0]));
     const std::string name = full_command_name(*spec);
     if (!arity_fits(*spec, command.size()))

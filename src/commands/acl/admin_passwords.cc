@@ -11,8 +11,7 @@ namespace {
 
 bool may_change_users(const AccessRules& rules) {
     constexpr std::string_view kWords[] = {"acl", "setuser", "default"};
-    const CommandSpec* const acl = CommandTable::instance().find(kWords[0]);
-    return rules.allows(*CommandTable::find_subcommand(*acl, kWords[1]), kWords);
+    return rules.allows(*CommandTable::instance().row_for(kWords), kWords);
 }
 
 bool may_use_all_keys(const AccessRules& rules) {

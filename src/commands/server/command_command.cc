@@ -97,9 +97,7 @@ void list(Call& call) {
 /// The keys of the call that the arguments from the third on spell; absent when an error was replied.
 std::optional<std::vector<KeyPosition>> keys_of_call(Call& call) {
     const Args args = call.args.subspan(2);
-    const CommandSpec* spec = CommandTable::instance().find(args[0]);
-    if (spec != nullptr && !spec->subcommands.empty() && args.size() > 1)
-        spec = CommandTable::find_subcommand(*spec, args[1]);
+    const CommandSpec* const spec = CommandTable::instance().row_for(args);
     if (spec == nullptr) return call.refuse("ERR Invalid command specified");
     if (spec->keys.empty()) return call.refuse("ERR The command has no key arguments");
     if (!arity_fits(*spec, args.size()))
