@@ -174,13 +174,6 @@ class Autoscale {
         return sharded;
     }
 
-    static unsigned members_of(const ScalingStatus& status) {
-        unsigned members = 0;
-        for (const ScalingNode& node : status.nodes)
-            members += node.role != ScalingNode::Role::outside ? 1 : 0;
-        return members;
-    }
-
     /// A step is recorded before it begins, so that another autoscaler can finish it. The record also keeps
     /// other steps out. The cluster is checked again after that, because this process may have been paused.
     Result<void> begin(const Advice& advice, const ScalingStatus& status, int64_t now_ms) {

@@ -36,11 +36,6 @@ std::string why_not_well(const ScalingStatus& status) {
     return "";
 }
 
-unsigned members_of(const ScalingStatus& status) {
-    return static_cast<unsigned>(std::ranges::count_if(
-        status.nodes, [](const ScalingNode& node) { return node.role != Role::outside; }));
-}
-
 struct Measure {
     double ScalingNode::* value;
     double ScalingRules::* threshold;
@@ -186,6 +181,11 @@ bool comes_before(const std::string& a, const std::string& b) {
 }
 
 }  // namespace
+
+unsigned members_of(const ScalingStatus& status) {
+    return static_cast<unsigned>(std::ranges::count_if(
+        status.nodes, [](const ScalingNode& node) { return node.role != Role::outside; }));
+}
 
 /// On a sharded ring, a hot or large slot shows as a difference between the nodes.
 bool needs_slot_shares(const ScalingStatus& status, const ScalingRules& rules) {

@@ -73,6 +73,7 @@ struct ScalingStatus {
     std::optional<ScalingNote> note;
 };
 
+unsigned members_of(const ScalingStatus& status);
 /// Returns true if the advice depends on the slots' shares, which are costly to measure.
 bool needs_slot_shares(const ScalingStatus& status, const ScalingRules& rules);
 
