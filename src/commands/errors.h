@@ -1,6 +1,7 @@
 // Error replies that several commands share, in Redis' words: clients match on them.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace torc::errors {
@@ -20,5 +21,9 @@ inline constexpr std::string_view kEntryTooLarge = "ERR entry is larger than max
 inline constexpr std::string_view kReplyTooLarge = "ERR reply is larger than max-reply-size";
 inline constexpr std::string_view kReplyOfWriteTooLarge =
     "ERR the command was carried out, but its reply is larger than max-reply-size";
+
+inline std::string wrong_arity(std::string_view command) {
+    return "ERR wrong number of arguments for '" + std::string(command) + "' command";
+}
 
 }  // namespace torc::errors

@@ -149,8 +149,7 @@ void dryrun(Call& call) {
     const CommandSpec* const spec = CommandTable::instance().row_for(command);
     if (spec == nullptr) return call.reply.error(fmt::format("ERR Command '{}' not found", command[0]));
     const std::string name = full_command_name(*spec);
-    if (!arity_fits(*spec, command.size()))
-        return call.reply.error(fmt::format("ERR wrong number of arguments for '{}' command", name));
+    if (!arity_fits(*spec, command.size())) return call.reply.error(errors::wrong_arity(name));
     const Denial denial = rules->check(*spec, name, command);
     if (!denial) return call.reply.ok();
     if (denial.reason == Denial::Reason::command) return call.reply.bulk(denial_text(denial, call.args[2]));

@@ -150,7 +150,7 @@ constexpr InfoField kInfoFields[] = {
 
 // BF.INFO key [CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION]
 void info(Call& call) {
-    if (call.args.size() > 3) return reply_bloom_arity_error(call);
+    if (call.args.size() > 3) return call.reply.error(errors::wrong_arity(call.spec.name));
     const auto found = find_bloom(call);
     if (!found) return;
     std::span<const InfoField> fields = kInfoFields;

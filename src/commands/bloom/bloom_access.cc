@@ -114,8 +114,4 @@ bool restore_bloom(Call& call, const PackedBloom& packed, int64_t expire_at_ms) 
     return true;
 }
 
-void reply_bloom_arity_error(Call& call) {
-    call.reply.error(fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
-}
-
 }  // namespace torc

@@ -41,7 +41,4 @@ void store_bloom(Call& call, FoundBloom& found);
 /// Replaces the key's value. Returns false if it has replied with an error instead.
 bool restore_bloom(Call& call, const PackedBloom& packed, int64_t expire_at_ms);
 
-/// For a command whose row allows more arguments than it takes, or options in place of its items.
-void reply_bloom_arity_error(Call& call);
-
 }  // namespace torc

@@ -112,24 +112,18 @@ Number given_or_configured(const Call& call, std::optional<Number> given, std::s
 std::optional<BloomOptions> parse_bloom_reserve(Call& call) {
     constexpr size_t kMaxArguments = 7;
     BloomOptions options;
-    if (call.args.size() > kMaxArguments)
-        reply_bloom_arity_error(call);
-    else if (const auto error = bloom_options_cc::take_reserve_arguments(call.args, options); !error.empty())
-        call.reply.error(error);
-    else
-        return options;
-    return std::nullopt;
+    if (call.args.size() > kMaxArguments) return call.refuse(errors::wrong_arity(call.spec.name));
+    if (const auto error = bloom_options_cc::take_reserve_arguments(call.args, options); !error.empty())
+        return call.refuse(error);
+    return options;
 }
 
 std::optional<BloomOptions> parse_bloom_insert(Call& call) {
     BloomOptions options;
     if (const auto error = bloom_options_cc::take_insert_arguments(call.args, options); !error.empty())
-        call.reply.error(error);
-    else if (options.first_item >= call.args.size())
-        reply_bloom_arity_error(call);
-    else
-        return options;
-    return std::nullopt;
+        return call.refuse(error);
+    if (options.first_item >= call.args.size()) return call.refuse(errors::wrong_arity(call.spec.name));
+    return options;
 }
 
 BloomShape bloom_shape_of(const Call& call, const BloomOptions& options) {

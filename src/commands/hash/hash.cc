@@ -1,5 +1,4 @@
 // The basic hash commands. Field expiry is in hash_expiry.cc.
-#include <fmt/format.h>
 
 #include <cmath>
 #include <string>
@@ -21,9 +20,7 @@ namespace {
 namespace hash_cc {
 
 bool put_pairs(Call& call, int64_t& added) {
-    if (call.args.size() % 2 != 0)
-        return refuse_with(call,
-                           fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
+    if (call.args.size() % 2 != 0) return refuse_with(call, errors::wrong_arity(call.spec.name));
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return false;
     for (size_t i = 2; i < call.args.size(); i += 2) {

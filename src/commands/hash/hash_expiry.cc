@@ -70,9 +70,7 @@ std::optional<Args> field_names(Call& call, size_t at) {
 /// field has `step` words. Returns false if it has replied with an error.
 bool take_fields(Call& call, size_t& at, size_t step, std::string_view bad_count, Args& fields) {
     if (!fields.empty()) return refuse_with(call, "ERR FIELDS keyword specified multiple times");
-    if (++at == call.args.size())
-        return refuse_with(call,
-                           fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
+    if (++at == call.args.size()) return refuse_with(call, errors::wrong_arity(call.spec.name));
     const int64_t count = parse_integer(call.args[at]).value_or(0);
     if (count < 1 || count > std::numeric_limits<int>::max()) return refuse_with(call, bad_count);
     const size_t words = static_cast<size_t>(count) * step;

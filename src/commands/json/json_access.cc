@@ -1,7 +1,5 @@
 #include "commands/json/json_access.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -36,7 +34,7 @@ void refuse_json(std::string_view reply) {
 }
 
 void refuse_json_arity(const Call& call) {
-    refuse_json(fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
+    refuse_json(errors::wrong_arity(call.spec.name));
 }
 
 std::string_view json_path_text(const Call& call, size_t at) {

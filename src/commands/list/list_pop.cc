@@ -1,5 +1,4 @@
 // The commands that pop list elements or move them to another list, with their blocking forms.
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <string>
@@ -31,9 +30,7 @@ template <ListEnd kEnd>
 void pop(Call& call) {
     const std::string_view key = call.args[1];
     const bool many = call.args.size() == 3;
-    if (call.args.size() > 3)
-        return call.reply.error(
-            fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
+    if (call.args.size() > 3) return call.reply.error(errors::wrong_arity(call.spec.name));
     int64_t count = 1;
     if (many) {
         const auto given = parse_integer(call.args[2]);

@@ -1,5 +1,4 @@
 // Strings as a whole and by ranges. Counters are in counter.cc, bits in bitmap.cc.
-#include <fmt/format.h>
 #include <algorithm>
 #include <cstring>
 #include <limits>
@@ -7,6 +6,7 @@
 
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
+#include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/keys/expiry_argument.h"
 #include "commands/string/string_parts.h"
@@ -165,7 +165,7 @@ void mget(Call& call) {
 
 bool pairs_complete(Call& call) {
     if (call.args.size() % 2 == 1) return true;
-    return refuse_with(call, fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
+    return refuse_with(call, errors::wrong_arity(call.spec.name));
 }
 
 void store_pairs(Call& call) {

@@ -1,5 +1,4 @@
 // Sorted sets by their members: adding, removing, scores and ranks.
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
@@ -213,9 +212,7 @@ void zcard(Call& call) {
 }
 
 void rank(Call& call, bool from_end) {
-    if (call.args.size() > 4)
-        return call.reply.error(
-            fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
+    if (call.args.size() > 4) return call.reply.error(errors::wrong_arity(call.spec.name));
     const bool with_score = call.args.size() == 4;
     if (with_score && !word_is(call.args[3], "withscore")) return call.reply.error(errors::kSyntax);
     const auto found = find_zset(call, call.args[1]);
