@@ -298,26 +298,16 @@ void combine(Call& call, const AlgebraForm& form) {
     if (store_zset(call, call.args[1], result, kNoExpiry)) call.reply.integer(count);
 }
 
-void zunion(Call& call) {
-    combine(call, {Operation::union_});
+template <Operation kOperation>
+void reply_combined(Call& call) {
+    combine(call, {kOperation});
 }
-void zinter(Call& call) {
-    combine(call, {Operation::inter});
-}
-void zdiff(Call& call) {
-    combine(call, {Operation::diff});
+template <Operation kOperation>
+void store_combined(Call& call) {
+    combine(call, {.operation = kOperation, .stores = true});
 }
 void zintercard(Call& call) {
     combine(call, {.operation = Operation::inter, .counts = true});
-}
-void zunionstore(Call& call) {
-    combine(call, {.operation = Operation::union_, .stores = true});
-}
-void zinterstore(Call& call) {
-    combine(call, {.operation = Operation::inter, .stores = true});
-}
-void zdiffstore(Call& call) {
-    combine(call, {.operation = Operation::diff, .stores = true});
 }
 
 constexpr KeySpec kSources[] = {
@@ -336,15 +326,15 @@ constexpr uint64_t kReadSlow = kCatRead | kCatSortedSet | kCatSlow;
 constexpr uint64_t kWriteSlow = kCatWrite | kCatSortedSet | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
-    {"zdiff", -3, kReadFlags, kReadSlow, kSources, zdiff},
-    on_write({"zdiffstore", -4, kStores, kWriteSlow, kTargetAndSources, zdiffstore},
+    {"zdiff", -3, kReadFlags, kReadSlow, kSources, reply_combined<Operation::diff>},
+    on_write({"zdiffstore", -4, kStores, kWriteSlow, kTargetAndSources, store_combined<Operation::diff>},
              overwriting({'z', "zdiffstore"}), replicate_values),
-    {"zinter", -3, kReadFlags, kReadSlow, kSources, zinter},
+    {"zinter", -3, kReadFlags, kReadSlow, kSources, reply_combined<Operation::inter>},
     {"zintercard", -3, kReadFlags, kReadSlow, kSources, zintercard},
-    on_write({"zinterstore", -4, kStores, kWriteSlow, kTargetAndSources, zinterstore},
+    on_write({"zinterstore", -4, kStores, kWriteSlow, kTargetAndSources, store_combined<Operation::inter>},
              overwriting({'z', "zinterstore"}), replicate_values),
-    {"zunion", -3, kReadFlags, kReadSlow, kSources, zunion},
-    on_write({"zunionstore", -4, kStores, kWriteSlow, kTargetAndSources, zunionstore},
+    {"zunion", -3, kReadFlags, kReadSlow, kSources, reply_combined<Operation::union_>},
+    on_write({"zunionstore", -4, kStores, kWriteSlow, kTargetAndSources, store_combined<Operation::union_>},
              overwriting({'z', "zunionstore"}), replicate_values),
 };
 
