@@ -27,7 +27,9 @@ uint64_t SegmentTable::next_id() const {
     return next_id_;
 }
 
-uint32_t SegmentTable::take_places(uint32_t count, uint64_t id) {
+SegmentTicket SegmentTable::take_places(uint64_t id, uint64_t max_bytes, format::SegmentOrigin origin) {
+    const auto count =
+        static_cast<uint32_t>(std::max<uint64_t>(1, (max_bytes + kBytesPerPlace - 1) / kBytesPerPlace));
     TORC_CHECK(id_by_place_.size() + count <= kPlaces);
     uint32_t first = next_place_;
     for (uint32_t run = 0; run < count;) {
@@ -50,31 +52,20 @@ uint32_t SegmentTable::take_places(uint32_t count, uint64_t id) {
         (*block.load(std::memory_order_relaxed))[place % kBlock].store(0, std::memory_order_relaxed);
     }
     next_place_ = (first + count) % kPlaces;
-    return first;
+    return {.id = id, .place = first, .origin = origin, .places = count};
 }
 
 SegmentTicket SegmentTable::reserve(uint64_t max_bytes, format::SegmentOrigin origin) {
     const std::lock_guard guard(mutex_);
-    SegmentTicket ticket;
-    ticket.id = next_id_++;
-    ticket.places =
-        static_cast<uint32_t>(std::max<uint64_t>(1, (max_bytes + kBytesPerPlace - 1) / kBytesPerPlace));
-    ticket.place = take_places(ticket.places, ticket.id);
-    ticket.origin = origin;
+    const SegmentTicket ticket = take_places(next_id_++, max_bytes, origin);
     reserved_.emplace(ticket.id, ticket);
     return ticket;
 }
 
 SegmentTicket SegmentTable::reserve_for(uint64_t id, uint64_t max_bytes, format::SegmentOrigin origin) {
     const std::lock_guard guard(mutex_);
-    SegmentTicket ticket;
-    ticket.id = id;
-    ticket.places =
-        static_cast<uint32_t>(std::max<uint64_t>(1, (max_bytes + kBytesPerPlace - 1) / kBytesPerPlace));
-    ticket.place = take_places(ticket.places, id);
-    ticket.origin = origin;
     next_id_ = std::max(next_id_, id + 1);
-    return ticket;
+    return take_places(id, max_bytes, origin);
 }
 
 void SegmentTable::release(const SegmentTicket& ticket) {

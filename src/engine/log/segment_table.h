@@ -84,7 +84,7 @@ class SegmentTable {
     static constexpr uint32_t kBlock = 1024;
     using Counters = std::array<std::atomic<int64_t>, kBlock>;
 
-    uint32_t take_places(uint32_t count, uint64_t id);
+    SegmentTicket take_places(uint64_t id, uint64_t max_bytes, format::SegmentOrigin origin);
 
     mutable std::mutex mutex_;
     uint64_t next_id_ = 1;
