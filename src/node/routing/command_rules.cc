@@ -59,7 +59,7 @@ bool CommandRules::sorts_across_slots(const RouteInput& in) {
 void CommandRules::add_facts(const RouteInput& in, const RingTable& ring, CommandFacts& command) const {
     const CommandSpec& spec = in.spec();
     ClusterClient& state = in.client.cluster;
-    CommandKeys& keys = command.keys;
+    KeyFacts& keys = command.keys;
     if (in.command.one_key) {
         keys.add_named(ring, in.command.key.bytes, {in.command.key.slot, may_change_data(spec)});
     } else if (runs_queue(spec)) {

@@ -69,7 +69,7 @@ Routed LeaderlessRouters::await_all_keys(const RouteInput& in) {
     return switch_.wait_for_handover(in);
 }
 
-Routed LeaderlessRouters::to_coordinator(const RouteInput& in, const CommandKeys& keys) {
+Routed LeaderlessRouters::to_coordinator(const RouteInput& in, const KeyFacts& keys) {
     if (runs_queue(in.spec())) return transactions_.route_exec(in, keys);
     if (keys.named.empty()) return keyless_.route_script(in);
     if (in.spec().spread == Spread::watch) return transactions_.route_watch(in, keys);

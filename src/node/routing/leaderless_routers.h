@@ -38,7 +38,7 @@ class LeaderlessRouters {
 
   private:
     Routed await_all_keys(const RouteInput& in);
-    Routed to_coordinator(const RouteInput& in, const CommandKeys& keys);
+    Routed to_coordinator(const RouteInput& in, const KeyFacts& keys);
 
     PeerLayer& peers_;
     const CommandRules& rules_;

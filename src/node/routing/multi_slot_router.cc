@@ -9,7 +9,7 @@
 
 namespace torc {
 
-std::expected<SlotId, Routed> MultiSlotRouter::leading_slot(const RouteInput& in, const CommandKeys& keys) {
+std::expected<SlotId, Routed> MultiSlotRouter::leading_slot(const RouteInput& in, const KeyFacts& keys) {
     SlotId leading = keys.named.front().slot;
     if (keys.has_one_slot) return leading;
     ShardPlans& plans = peers_.plans;
@@ -36,7 +36,7 @@ Routed MultiSlotRouter::route_read(const RouteInput& in, const CommandFacts& com
                                !state.attempt.joined && !runs_script(in.spec()) &&
                                !may_wait_for_elements(in.spec()) && !command.sorts_across_slots;
     const auto is_served = [&](SlotId slot) { return may_read_here && read.serves(slot); };
-    if (std::ranges::all_of(command.keys.named, is_served, &CommandKeys::Use::slot)) {
+    if (std::ranges::all_of(command.keys.named, is_served, &KeyFacts::Use::slot)) {
         state.command.slots = Slots::read_here;
         return Routed::here;
     }
@@ -55,7 +55,7 @@ NodeId MultiSlotRouter::node_for_many_slots(const RouteInput& in, ShardId shard)
     return can_split ? coordinator : 0;
 }
 
-Routed MultiSlotRouter::route_to_written_slot(const RouteInput& in, const CommandKeys& keys) {
+Routed MultiSlotRouter::route_to_written_slot(const RouteInput& in, const KeyFacts& keys) {
     ClusterClient& state = in.client.cluster;
     const bool write = keys.written_slot.has_value();
     const SlotId leading = keys.written_slot.value_or(keys.named.front().slot);
@@ -71,12 +71,12 @@ Routed MultiSlotRouter::route_to_written_slot(const RouteInput& in, const Comman
 }
 
 /// Reads one shard at a time: the command is routed again when a quorum has answered.
-Routed MultiSlotRouter::read_other_shards(const RouteInput& in, const CommandKeys& keys, ShardId leading) {
+Routed MultiSlotRouter::read_other_shards(const RouteInput& in, const KeyFacts& keys, ShardId leading) {
     ClusterClient& state = in.client.cluster;
     std::unique_ptr<std::vector<ShardId>>& others = state.command.other_shards;
     JoinTerms terms;
     terms.level = peers_.levels.level(in.client, false);
-    for (const CommandKeys::Use& use : keys.named) {
+    for (const KeyFacts::Use& use : keys.named) {
         const ShardId shard = shard_of(use.slot);
         const bool is_read = others != nullptr && std::ranges::count(*others, shard) != 0;
         if (shard == leading || is_read) continue;

@@ -20,14 +20,14 @@ class MultiSlotRouter {
 
     /// The slot to route by on the one coordinator. It prefers a slot that needs a quorum read. While the
     /// shards are being handed over, the command is paused or refused instead.
-    std::expected<SlotId, Routed> leading_slot(const RouteInput& in, const CommandKeys& keys);
+    std::expected<SlotId, Routed> leading_slot(const RouteInput& in, const KeyFacts& keys);
     Routed route_read(const RouteInput& in, const CommandFacts& command);
     /// The command may write one slot at most. A read goes by the slot of its first key.
-    Routed route_to_written_slot(const RouteInput& in, const CommandKeys& keys);
+    Routed route_to_written_slot(const RouteInput& in, const KeyFacts& keys);
 
   private:
     NodeId node_for_many_slots(const RouteInput& in, ShardId shard);
-    Routed read_other_shards(const RouteInput& in, const CommandKeys& keys, ShardId leading);
+    Routed read_other_shards(const RouteInput& in, const KeyFacts& keys, ShardId leading);
 
     PeerLayer& peers_;
     CommandSplitter& splitter_;

@@ -18,7 +18,7 @@ bool needs_all_slots(const RingFacts& ring, const CommandFacts& command) {
 // ---- cross-shard transactions
 
 bool crosses_slots(const CommandFacts& command) {
-    const CommandKeys& keys = command.keys;
+    const KeyFacts& keys = command.keys;
     if (!keys.has_one_slot || keys.has_moving || command.needs_all_slots) return true;
     if (!command.may_touch_any_key) return false;
     // A script that is taken back on another node would run again without the versions of the watched keys.
@@ -28,7 +28,7 @@ bool crosses_slots(const CommandFacts& command) {
 }
 
 bool needs_isolation(const CommandSpec& spec, const CommandFacts& command) {
-    const CommandKeys& keys = command.keys;
+    const KeyFacts& keys = command.keys;
     if (keys.has_both_levels()) return false;
     if (runs_queue(spec) || keys.has_moving || keys.has_linearizable) return true;
     if (spec.spread == Spread::by_keys) return false;  // caches depend on the cost of MGET, MSET and DEL
@@ -40,7 +40,7 @@ bool needs_isolation(const CommandSpec& spec, const CommandFacts& command) {
 
 std::optional<Route> across_shards(const RingFacts& ring, const CommandSpec& spec,
                                    const CommandFacts& command) {
-    const CommandKeys& keys = command.keys;
+    const KeyFacts& keys = command.keys;
     if (spans_keyspace(spec)) {
         // These reach the shards at different times, and could miss a key that moves in between.
         const bool is_exact =
@@ -82,7 +82,7 @@ std::optional<Route> keyless_to_leaders(const RingFacts& ring, const CommandSpec
 }
 
 std::optional<Route> to_leaders(const RingFacts& ring, const CommandSpec& spec, const CommandFacts& command) {
-    const CommandKeys& keys = command.keys;
+    const KeyFacts& keys = command.keys;
     if (keys.named.empty() && !runs_queue(spec)) return keyless_to_leaders(ring, spec, command);
     const bool has_only_unnamed_keys = keys.named.empty() && command.may_touch_any_key;
     if (keys.has_switching || (ring.switches_levels && (command.queues_flush || has_only_unnamed_keys)))
@@ -115,7 +115,7 @@ Route without_keys(const RingFacts& ring, const CommandSpec& spec, const Command
 }
 
 Route to_coordinators(const RingFacts& ring, const CommandSpec& spec, const CommandFacts& command) {
-    const CommandKeys& keys = command.keys;
+    const KeyFacts& keys = command.keys;
     if (!ring.mode.has_one_coordinator && needs_all_slots(ring, command)) return Route::need_one_coordinator;
     if (keys.named.empty()) return without_keys(ring, spec, command);
     if (keys.has_one_slot || (spec.spread == Spread::watch && !command.is_from_client))
@@ -138,7 +138,7 @@ Route choose_route(const RingFacts& ring, const CommandSpec& spec, const Command
     return to_coordinators(ring, spec, command);
 }
 
-void CommandKeys::add_named(const RingTable& ring, std::string_view key, Use use) {
+void KeyFacts::add_named(const RingTable& ring, std::string_view key, Use use) {
     named.push_back(use);
     add_watched(ring, key, use.slot);
     if (!use.is_written) return;
@@ -146,7 +146,7 @@ void CommandKeys::add_named(const RingTable& ring, std::string_view key, Use use
     writes_several_slots |= written_slot != use.slot;
 }
 
-void CommandKeys::add_watched(const RingTable& ring, std::string_view key, SlotId key_slot) {
+void KeyFacts::add_watched(const RingTable& ring, std::string_view key, SlotId key_slot) {
     const RingState& state = ring.state();
     add_slot(key_slot);
     (state.linearizable.covers(key) ? has_linearizable : has_leaderless) = true;
@@ -154,7 +154,7 @@ void CommandKeys::add_watched(const RingTable& ring, std::string_view key, SlotI
     has_moving |= state.colocation.is_moving(key);
 }
 
-void CommandKeys::add_slot(SlotId key_slot) {
+void KeyFacts::add_slot(SlotId key_slot) {
     if (!slot) slot = key_slot;
     has_one_slot &= slot == key_slot;
 }

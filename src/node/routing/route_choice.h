@@ -59,7 +59,7 @@ struct RingFacts {
 };
 
 /// The keys that a command names or, for WATCH and EXEC, that its connection watches.
-struct CommandKeys {
+struct KeyFacts {
     struct Use {
         SlotId slot = 0;
         bool is_written = false;
@@ -80,7 +80,7 @@ struct CommandKeys {
 
 /// For EXEC, the facts are those of the whole transaction.
 struct CommandFacts {
-    CommandKeys keys;
+    KeyFacts keys;
     bool is_from_client = true;
     bool is_from_primary = false;  // with REPLICAOF; its stream has been split by slot as far as it can be
     bool is_level_one = false;     // this and the next are known only where a transaction depends on them

@@ -14,7 +14,7 @@
 
 namespace torc {
 
-Routed TransactionRouter::route_watch(const RouteInput& in, const CommandKeys& keys) {
+Routed TransactionRouter::route_watch(const RouteInput& in, const KeyFacts& keys) {
     ClusterClient& state = in.client.cluster;
     const SlotId slot = keys.named.front().slot;
     if (!in.is_from_client()) return keys_.route(in, slot, KeyRouter::Access::read);
@@ -92,7 +92,7 @@ Routed TransactionRouter::abort(const RouteInput& in) {
     return Routed::answered;
 }
 
-Routed TransactionRouter::route_exec(const RouteInput& in, const CommandKeys& keys) {
+Routed TransactionRouter::route_exec(const RouteInput& in, const KeyFacts& keys) {
     // A watch may have come here before this node's handover has ended. EXEC would fail until then.
     if (in.client.state->watch != nullptr && peers_.plans.ring().traits().has_one_coordinator &&
         switch_.wait_for_handover(in) == Routed::wait)

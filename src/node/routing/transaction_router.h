@@ -24,8 +24,8 @@ class TransactionRouter {
           switch_(coordinator_switch),
           transactions_(transactions) {}
 
-    Routed route_watch(const RouteInput& in, const CommandKeys& keys);
-    Routed route_exec(const RouteInput& in, const CommandKeys& keys);
+    Routed route_watch(const RouteInput& in, const KeyFacts& keys);
+    Routed route_exec(const RouteInput& in, const KeyFacts& keys);
 
     // ---- steps of an EXEC, which all its routes share
     /// Returns true, and sets the error, if a cluster can't run the transaction by this route.

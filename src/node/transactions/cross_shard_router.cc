@@ -29,7 +29,7 @@ bool changes_functions_after_script(const ClientState& client) {
 
 void CrossShardRouter::add_facts(const RouteInput& in, const RingFacts& ring, CommandFacts& command) {
     const CommandSpec& spec = in.spec();
-    const CommandKeys& keys = command.keys;
+    const KeyFacts& keys = command.keys;
     if (runs_queue(spec) || spec.spread == Spread::watch) add_watched_keys(in, ring, command);
     if (!ring.mode.has_transactions) return;
     if (command.watches_versions && command.may_touch_any_key && keys.slot)
@@ -38,7 +38,7 @@ void CrossShardRouter::add_facts(const RouteInput& in, const RingFacts& ring, Co
     (void)leaderless_.keys().apply_policies(in, false);
     const Consistency level = parts_.peers.levels.level(in.client, may_change_data(spec));
     command.is_level_one = level == Consistency::one;
-    command.lacks_quorum = std::ranges::any_of(keys.named, [&](const CommandKeys::Use& use) {
+    command.lacks_quorum = std::ranges::any_of(keys.named, [&](const KeyFacts::Use& use) {
         return !parts_.has_quorum(shard_of(use.slot), stronger(level, Consistency::local_quorum));
     });
 }
@@ -97,7 +97,7 @@ Routed CrossShardRouter::begin_transaction(const RouteInput& in, Consistency lev
 
 /// The command is routed again after the versions are read, because the co-location rules may change
 /// meanwhile.
-Routed CrossShardRouter::watch(const RouteInput& in, const CommandKeys& keys) {
+Routed CrossShardRouter::watch(const RouteInput& in, const KeyFacts& keys) {
     ClusterClient& state = in.client.cluster;
     if (!state.command.has_watched_versions && !in.client.replies->empty()) return in.wait_for_replies();
     if (state.watch.keys == nullptr) {

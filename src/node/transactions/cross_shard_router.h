@@ -17,7 +17,7 @@ class CrossShardRouter {
     void add_facts(const RouteInput& in, const RingFacts& ring, CommandFacts& command);
 
     Routed begin(const RouteInput& in);
-    Routed watch(const RouteInput& in, const CommandKeys& keys);
+    Routed watch(const RouteInput& in, const KeyFacts& keys);
     Routed walk_after_move(const RouteInput& in);
 
     /// While this is true, count_command() must get each command that isn't a transaction.

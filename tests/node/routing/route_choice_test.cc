@@ -45,7 +45,7 @@ Circumstances with(bool CommandFacts::* fact, bool value = true) {
 Circumstances with(bool RingFacts::* fact) {
     return [=](RingFacts& ring, CommandFacts&) { ring.*fact = true; };
 }
-Circumstances with(bool CommandKeys::* fact) {
+Circumstances with(bool KeyFacts::* fact) {
     return [=](RingFacts&, CommandFacts& command) { command.keys.*fact = true; };
 }
 template <class... Facts>
@@ -188,7 +188,7 @@ TEST(RouteChoice, Watches) {
 }
 
 TEST(RouteChoice, KeysThatMoveForColocation) {
-    constexpr auto kMoving = &CommandKeys::has_moving;
+    constexpr auto kMoving = &KeyFacts::has_moving;
     constexpr auto kMove = &RingFacts::moves_keys;
     constexpr auto kLocked = by_mode(coordinator, coordinator, transaction, coordinator);
     expect_routes(Keys::none,
@@ -247,7 +247,7 @@ TEST(RouteChoice, KeysOfBothLevels) {
                       {"KEYS *", always(whole_keyspace)},
                       {"FLUSHALL", always(flush_with_leaders)},
                       {"SET a 1", always(coordinator), with(kSwitch)},
-                      {"SET a 1", always(await_levels), with_all(kSwitch, &CommandKeys::has_switching)},
+                      {"SET a 1", always(await_levels), with_all(kSwitch, &KeyFacts::has_switching)},
                       {"FLUSHALL", always(await_levels), with(kSwitch)},
                       {"EVAL script 0", always(await_levels), with(kSwitch)},
                   });

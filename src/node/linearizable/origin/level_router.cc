@@ -33,7 +33,7 @@ std::optional<Routed> LevelRouter::route_unadmitted(const RouteInput& in) {
 
 /// Only the leader expires and evicts. Elsewhere such a command does nothing; its sender will try again.
 std::optional<Routed> LevelRouter::route_own_command(const RouteInput& in) {
-    CommandKeys keys;
+    KeyFacts keys;
     GroupViews& views = parts_.leaders.views();
     bool has_one_group = true;
     parts_.rules.for_each_key(in, [&](std::string_view name) {
@@ -61,7 +61,7 @@ std::optional<Routed> LevelRouter::route_step(const RouteInput& in) {
 void LevelRouter::add_facts(const RouteInput& in, CommandFacts& command) const {
     LinearizableClient& state = linearizable_state(in.client);
     const std::optional<LinearizableClient::Watch>& watch = state.watch;
-    CommandKeys& keys = command.keys;
+    KeyFacts& keys = command.keys;
     command.wrote_linearizable = !state.wrote_in.empty();
     if (in.spec().spread == Spread::watch) {
         if (!watch && !command.watches_on_coordinator) state.watched_in_epoch = ring().epoch();

@@ -149,6 +149,8 @@ TEST_F(Copies, KeysOnDiskAreReadByTheNextCall) {
     EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::found);
     EXPECT_EQ(state(cold_), Lookup::State::cold);
     const std::string theirs = cell_of("theirs", 99, stamp_now(100));
+    EXPECT_FALSE(merge(cold_, theirs));  // read() has dropped the record
+    run_blocking(0);
     EXPECT_TRUE(merge(cold_, theirs));
     EXPECT_EQ(state(cold_), Lookup::State::resident);
     expect_recount(*node->core().store, core());

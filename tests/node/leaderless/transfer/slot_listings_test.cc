@@ -34,11 +34,15 @@ class Listings : public ClusterFixture {
     void write(const std::vector<std::string>& keys, const std::string& value = "v") {
         const std::string cell = cell_of(value, 99, stamp_now(++writes_));
         std::string changes;
-        for (const std::string& key : keys) {
-            changes += change_of(key, cell);
-            written_[key] = CellView::parse(cell)->digest();
-        }
+        for (const std::string& key : keys) changes += change_of(key, cell);
         feed(*link_of(kB, false), frame_of(MergeMessage{0, MergeReason::repair, changes}));
+        for (const std::string& name : keys) {  // the cell may have been merged with an earlier one
+            const KeyRef key = make_key_ref(name, store().hash_seed());
+            const std::lock_guard lock(store().shard_lock(key.shard()));
+            const Record* const record = store().lookup(0, key).record;
+            ASSERT_NE(record, nullptr) << name;
+            written_[name] = CellView::of_valid(record->value()).digest();
+        }
     }
     void write_to_log(const std::vector<std::string>& keys, const std::string& value = "v") {
         write(keys, value);
