@@ -47,6 +47,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     void stop();
 
     PeerLayer& peers() { return peers_; }
+    Reconciler& reconciler() { return reconciler_; }
     ShardSync& sync() { return sync_; }
     MessageFlush& messages() { return messages_; }
 
