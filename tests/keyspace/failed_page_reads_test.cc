@@ -32,7 +32,7 @@ std::ostream& operator<<(std::ostream& out, const WriteSamples& samples) {
 
 const WriteSamples kWriteSamples[] = {
     {"Keys",
-     "for i = 1, 90 do c('RPUSH', k, i .. k .. v) end c('EXPIRE', k, 1000)",
+     "for i = 1, 200 do c('RPUSH', k, i .. k .. v) end c('EXPIRE', k, 1000)",
      {"DEL @a @b", "UNLINK @a @b", "RENAME @a @b", "RENAMENX @a @c", "COPY @a @b REPLACE", "COPY @a @c DB 1",
       "MOVE @a 1", "EXPIRE @a 5", "PEXPIRE @a 5", "EXPIREAT @a 1", "PEXPIREAT @a 9999999999999", "PERSIST @a",
       "RESTORE @a 0 <dump> REPLACE", "RESTORE-ASKING @a 0 <dump> REPLACE", "SORT @a ALPHA STORE @b",

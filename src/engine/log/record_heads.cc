@@ -45,8 +45,7 @@ ParsedHead parse_head(const File& file, uint64_t offset, std::string_view bytes,
 
 }  // namespace
 
-LogSnapshot::LogSnapshot(SegmentSet& segments, std::span<const LogAddress> addresses)
-    : files_(&segments) {
+LogSnapshot::LogSnapshot(SegmentSet& segments, std::span<const LogAddress> addresses) : files_(&segments) {
     for (const LogAddress address : addresses) keep(address);
 }
 

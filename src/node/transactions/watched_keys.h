@@ -12,9 +12,9 @@ namespace torc {
 struct WatchedKeys {
     /// By the client's database and key, and then by slot. A moving key has two.
     std::map<std::pair<DbId, std::string>, std::map<SlotId, KeyVersion>> versions;
-    SlotId slot = 0;             // of the first key
-    bool has_one_slot = true;    // so the keys are also watched in a session, for an EXEC within that slot
-    bool is_lost = false;        // some key has no version
+    SlotId slot = 0;           // of the first key
+    bool has_one_slot = true;  // so the keys are also watched in a session, for an EXEC within that slot
+    bool is_lost = false;      // some key has no version
 
     /// False if a key may have changed in a slot in which it isn't watched.
     bool covers_slots_of(const Colocation& colocation) const;
