@@ -11,7 +11,7 @@
 //   facts     what a member says of itself (addresses, rack, actor, unsettled shards, ring epoch): newer
 //             (incarnation, version) wins; piggybacked on probes, plus a full push-pull with one random
 //             member every push_pull_interval
-//   leaving   a drained member announces `left`; nobody removes a member otherwise: it stays, down
+//   leaving   leave() announces `left`, but the server never calls it: a drained member stays, down
 //
 // A member of another cluster (cluster_id differs and neither is 0) is not listened to. Bounds: payloads of
 // at most kMaxPayload bytes out and in, at most kMaxMembers members.

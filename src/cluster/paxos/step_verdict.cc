@@ -118,6 +118,8 @@ StepVerdict judge_replication(const RingState& ring, const RingStep& step) {
 }
 
 StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {
+    if (const auto checked = ring.check_coordinators(step.coordinators); !checked)
+        return refused(checked.error().message, true);
     if (ring.regroups_with(step.coordinators)) return refused(std::string(kNeedsLevelSwitch), true);
     if (ring.coordinators == step.coordinators)
         return done(step.coordinators == Coordinators::one ? "one node coordinates" : "all nodes coordinate");

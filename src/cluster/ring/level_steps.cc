@@ -122,7 +122,11 @@ bool LevelChange::holds_on(const RingState& ring) const {
 Result<LevelSwitch> LevelChange::applied_to(const RingState& ring) const {
     if (kind == Kind::colocate)
         if (const auto checked = check_colocation(ring, edit); !checked) return fail(checked.error());
-    if (kind == Kind::set_coordinators) return LevelSwitch{ring.linearizable, coordinators};
+    if (kind == Kind::set_coordinators) {
+        if (const auto checked = ring.check_coordinators(coordinators); !checked)
+            return fail(checked.error());
+        return LevelSwitch{ring.linearizable, coordinators};
+    }
     if (kind != Kind::add_prefix && kind != Kind::remove_prefix)
         return LevelSwitch{ring.linearizable, ring.coordinators};
     Result<LinearizableKeys> keys = kind == Kind::add_prefix ? with_prefix(ring.linearizable, prefix)

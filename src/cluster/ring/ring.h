@@ -163,6 +163,9 @@ struct RingState {
     bool has_spares() const;
     /// True if all shards would have the same owners in one order under that setting, also after the move.
     bool allows_one_group(Coordinators setting) const;
+    /// Refuses `one` on a grown ring that can't have one coordinator: it would only stop acting as one
+    /// server.
+    Result<void> check_coordinators(Coordinators setting) const;
     /// True if there are linearizable keys, and that setting would group them differently.
     bool regroups_with(Coordinators setting) const;
     /// True if keys are, were or are becoming linearizable. Older releases can't read such a ring.

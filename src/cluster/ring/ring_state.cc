@@ -73,6 +73,14 @@ bool RingState::allows_one_group(Coordinators setting) const {
            (!move || each_owner_holds_all(*this, move->tokens, next_factor()));
 }
 
+Result<void> RingState::check_coordinators(Coordinators setting) const {
+    if (coordinators != Coordinators::grown || setting != Coordinators::one || allows_one_group(setting))
+        return {};
+    return fail(ErrorKind::invalid,
+                "one coordinator needs every node to hold every key; drain the ring to replication-factor "
+                "nodes first");
+}
+
 std::string RingState::describe_switch() const {
     if (announces_rules()) return std::string(kKeysAreMoving);
     return std::string(next_swap ? "a SWAPDB is in progress" : kLevelSwitchUnderWay);

@@ -203,8 +203,10 @@ void ring_linearizable(Call& call, ClusterView& view) {
 }
 
 void choose_coordinators(Call& call, ClusterView& view, Coordinators coordinators) {
-    if (const RingState ring = view.ring();
-        !ring.level_switch && !ring.colocation.is_changing() && !ring.regroups_with(coordinators))
+    const RingState ring = view.ring();
+    if (const auto checked = ring.check_coordinators(coordinators); !checked)
+        return call.reply.error("ERR " + checked.error().message);
+    if (!ring.level_switch && !ring.colocation.is_changing() && !ring.regroups_with(coordinators))
         return reply_result(call, view.set_coordinators(coordinators));
     change_levels(call, view, {.kind = LevelChange::Kind::set_coordinators, .coordinators = coordinators});
 }

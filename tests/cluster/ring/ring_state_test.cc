@@ -59,6 +59,13 @@ TEST(RingModes, ASingleOwnerCoordinatesAllKeysAndAShrunkenRingActsAsOneServer) {
     EXPECT_FALSE(RingTable(ring_of(3, Coordinators::automatic)).traits().acts_as_one_server);
 }
 
+TEST(RingModes, OnlyAGrownRingWithMoreOwnersThanReplicasRefusesOne) {
+    EXPECT_FALSE(ring_of(4, Coordinators::grown).check_coordinators(Coordinators::one));
+    EXPECT_TRUE(ring_of(4, Coordinators::grown).check_coordinators(Coordinators::all));
+    EXPECT_TRUE(ring_of(3, Coordinators::grown).check_coordinators(Coordinators::one));
+    EXPECT_TRUE(ring_of(4, Coordinators::automatic).check_coordinators(Coordinators::one));
+}
+
 TEST(RingSwitch, RingsWithoutSparesKeepTheFormatsOfEarlierReleases) {
     EXPECT_EQ(encode_ring(ring_of(4, Coordinators::automatic)).front(), 1);
     EXPECT_EQ(encode_ring(ring_of(3, Coordinators::one)).front(), 2);

@@ -245,6 +245,31 @@ class Spares(ThreeNodes):
         self.assertIn("takes effect once each node holds every key", second.log_text())
 
 
+class Grown(ThreeNodes):
+    options = ("--cluster-coordinators", "one")
+
+    def test_one_coordinator_is_refused_until_the_ring_has_shrunk(self):
+        def modes():
+            return {node.ring()["mode"] for node in self.nodes}
+
+        fourth = self.cluster.add()
+        self.cluster.wait_settled()
+        self.choose("auto")
+        wait_for("the spare has a share", lambda: not fourth.ring()["spares"])
+        self.cluster.wait_settled()
+        with self.assertRaisesRegex(ErrorReply, "^ERR one coordinator .* drain the ring"):
+            fourth.call("TORC.RING", "COORDINATORS", "ONE")
+        self.assertEqual(modes(), {b"grown"})
+
+        fourth.call("TORC.DRAIN")
+        self.cluster.remove(fourth)
+        self.cluster.wait_settled()
+        fourth.kill()
+        self.assertEqual(modes(), {b"undecided"})
+        self.choose("one")
+        self.assertEqual(modes(), {b"one"})
+
+
 if __name__ == "__main__":
     SERVER = sys.argv.pop(1)
     unittest.main(verbosity=2)
