@@ -238,15 +238,18 @@ std::string PagedAtoms::released_head() {
 
 void PageCheck::step(std::string_view head, PageSet& pages, uint64_t max_bytes) {
     PagedAtoms atoms(head, pages);
-    const size_t before = elements_;
+    size_t elements = elements_;
+    uint64_t sum = sum_;
     const AtomPosition last = atoms.walk_some(next_, max_bytes, [&](AtomPosition, HistoryEntry& entry) {
         atoms.read_value(entry);
-        for_each_atom(entry, [this](const Atom& atom) { sum_ ^= sum_of(atom); });
-        ++elements_;
+        for_each_atom(entry, [&sum](const Atom& atom) { sum ^= sum_of(atom); });
+        ++elements;
         return entry.bytes;
     });
-    atoms.read_ranks(before, elements_);
-    if (last == kLastAtomPosition && sum_ != atoms.sum()) throw ReadOnlyPages::Missing{};
+    atoms.read_ranks(elements_, elements);
+    if (last == kLastAtomPosition && sum != atoms.sum()) throw ReadOnlyPages::Missing{};
+    elements_ = elements;
+    sum_ = sum;
     is_done_ = last == kLastAtomPosition;
     next_ = last + 1;
 }

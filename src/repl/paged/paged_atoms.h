@@ -106,7 +106,7 @@ class PagedAtoms {
 /// Checks in steps that a collection's pages match its head.
 class PageCheck {
   public:
-    /// Reads about `max_bytes`. Throws as PagedAtoms does.
+    /// Reads about `max_bytes`. Throws as PagedAtoms does, and the step can then be repeated.
     void step(std::string_view head, PageSet& pages, uint64_t max_bytes);
     bool is_done() const { return is_done_; }
 

@@ -55,6 +55,21 @@ TEST_P(PagedJoins, ACheckMissesNoPageThatHasElements) {
     }
 }
 
+TEST_P(PagedJoins, ACheckGoesOnAfterAFailedReadOfAnyPage) {
+    PagedCopy copy(grown("", 1, 400));
+    for (const PageNumber page : copy.pages.numbers()) {
+        if (page == kPageOfKey) continue;
+        PageCheck check;
+        const auto finish = [&](MapPages& pages) {
+            while (!check.is_done()) check.step(copy.head, pages, 3000);
+        };
+        MapPages failing = copy.pages;
+        failing.erase(page);
+        EXPECT_ANY_THROW(finish(failing)) << page;
+        EXPECT_NO_THROW(finish(copy.pages)) << page;
+    }
+}
+
 INSTANTIATE_TEST_SUITE_P(Types, PagedJoins, all_types());
 
 }  // namespace
