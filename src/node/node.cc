@@ -4,7 +4,6 @@
 #include <atomic>
 #include <limits>
 #include <mutex>
-#include <ranges>
 #include <vector>
 
 #include "base/check.h"
@@ -12,6 +11,7 @@
 #include "base/config/key_policy.h"
 #include "base/io/log.h"
 #include "base/random/rng.h"
+#include "base/text/split.h"
 #include "cluster/paxos/node_identity.h"
 #include "cluster/paxos/numbering_file.h"
 #include "commands/cluster/quorum_reach.h"
@@ -103,8 +103,8 @@ Result<void> open_users(UserTable& users, Config& config) {
                     "users are defined both in the configuration (`user`) and in an ACL file (`aclfile`): "
                     "keep one of them");
     if (!path.empty()) return users.load(path);
-    for (const auto line : std::views::split(lines, '\n')) {
-        auto words = split_config_words(std::string_view(line.begin(), line.end()));
+    for (const std::string_view line : split_at(lines, "\n")) {
+        auto words = split_config_words(line);
         if (!words || words->empty()) continue;
         const std::string name = words->front();
         words->erase(words->begin());

@@ -6,12 +6,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include "base/config/file_paths.h"
 #include "base/memory/allocator.h"
 #include "base/memory/machine_limits.h"
+#include "base/text/split.h"
 #include "keyspace/cells/average_ttl.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
@@ -121,8 +121,7 @@ void add_tcp_listener(ServerFacts& facts, std::string_view kind, int64_t port, c
     ServerFacts::Listener& listener = facts.listeners.emplace_back();
     listener.kind = kind;
     listener.port = port;
-    for (const auto bind : std::views::split(binds, ' '))
-        if (!bind.empty()) listener.binds.emplace_back(bind.begin(), bind.end());
+    listener.binds = words_in(binds, " ");
 }
 
 ServerFacts server_facts(const NodeCore& node) {

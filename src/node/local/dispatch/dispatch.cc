@@ -14,6 +14,7 @@
 #include "base/debug_check.h"
 #include "bus/size_limits.h"
 #include "commands/call.h"
+#include "commands/errors.h"
 #include "commands/node_view.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
@@ -60,7 +61,7 @@ Outcome resume_cross_shard(WorkerCore& worker, ClientCore& client, const Prepare
                                                                    const GateInput& asked) {
     const auto refused = [&](std::string_view text) { return refuse_early(worker, client, command, text); };
     if (__builtin_expect(!arity_fits(asked.spec, asked.args.size()), 0))
-        return refused(fmt::format("ERR wrong number of arguments for '{}' command", full_name(command)));
+        return refused(errors::wrong_arity(full_name(command)));
     client.state->last_command.store(&asked.spec, std::memory_order_relaxed);
     client.state->last_container.store(command.container, std::memory_order_relaxed);
 
