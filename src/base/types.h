@@ -30,7 +30,7 @@ struct KeyRef {
     ShardId shard() const { return shard_of(slot); }
 };
 
-/// What a value is. The numbers are on disk: never reuse one. Each has a row in types/table/type_table.cc.
+/// A value's type. The numbers are on disk: never reuse one. Each has a row in types/table/type_table.cc.
 /// `cell`: what a clustered node keeps instead of a bare value (repl/cell/cell.h); its own bytes say of what
 /// type.
 enum class ValueType : uint8_t {

@@ -169,7 +169,7 @@ struct ForwardMessage {
     bool transaction = false;
     bool watches = false;  // the transaction's session must still watch what it was told to
     bool local = false;    // the client is on the sender's machine
-    /// Of a transaction: the client's user, for ACL WHOAMI and the like. It grants nothing.
+    /// The user who sent a transaction, for ACL WHOAMI and the like. The receiver grants no rights by it.
     std::optional<std::string_view> user = std::nullopt;
     DbId db = 0;  // that the client has selected. Only 0 before bus_since::kDatabases
     std::vector<std::vector<std::string_view>> commands;

@@ -191,7 +191,7 @@ Result<RingState> decode_ring(std::string_view bytes);
 
 // ---- single steps; each returns the ring of the next epoch, or why it can't be
 
-/// What every step begins with.
+/// Returns the ring with its epoch raised by one.
 RingState next_epoch(RingState ring);
 RingState found_ring(uint64_t cluster_id, uint32_t replication_factor, const RingMember& founder,
                      Coordinators coordinators = Coordinators::automatic);

@@ -733,7 +733,7 @@ void ShardSync::end_empty_pass(ShardId shard, ShardState& state) {
     if (table_repair_.forget_damage(shard) || pass.walk.has_met_lost_block() ||
         !pass.walk.damaged_keys().empty())
         return;
-    // What is left stays, so the next pass waits until the shard changes.
+    // The remaining keys can't be handed off, so the next pass waits until the shard changes.
     if (pass.has_met_linearizable || !state.kept.empty()) state.kept_bytes = pass.bytes;
 }
 

@@ -71,7 +71,7 @@ void Savepoint::roll_back_command() {
 
 void Savepoint::begin_inner_command() {
     worker_.run.pages.begin_step();
-    worker_.run.pages.luck = 0;  // each command draws anew
+    worker_.run.pages.luck = 0;  // each command gets its own random seed
 }
 
 void Savepoint::roll_back_inner_command() {

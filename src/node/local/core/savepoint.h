@@ -39,7 +39,7 @@ class Savepoint {
     /// Undoes a command that a cold or unreadable page has interrupted, or a pop that must block instead.
     /// Keys that it found expired stay removed.
     void roll_back_command();
-    /// The same for one command of a script or transaction, whose earlier commands stay.
+    /// These two mark and undo one command of a script or transaction. Its earlier commands stay applied.
     void begin_inner_command();
     void roll_back_inner_command();
 

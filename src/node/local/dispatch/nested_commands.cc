@@ -94,7 +94,7 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     if (client.trace != nullptr && client.feeder != nullptr && !source.empty())
         trace_undeclared_reads(worker, client, spec, args);
     if (worker.coordinator != nullptr) note_inner_command(worker, client, spec, args);
-    // What a script is told isn't sent, so the limits of its client's output don't apply.
+    // A reply to a script isn't sent to the client, so the client's output limits don't apply.
     const auto most_bytes = static_cast<size_t>(worker.node.config.live.max_reply_bytes.load());
     const ReplyRoom room = source.empty() ? room_of_reply(client) : ReplyRoom{most_bytes};
     const ReplyBound errors_fit(client.reply, SIZE_MAX);

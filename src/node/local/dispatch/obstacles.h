@@ -1,4 +1,4 @@
-// What can keep a command from running once it has passed its checks, and the one exit for all these cases.
+// The reasons why a command that has passed its checks can't run yet. end_attempt() handles all of them.
 //
 // Thread rule: the worker's thread.
 #pragma once
