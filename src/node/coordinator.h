@@ -106,6 +106,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     void confirm_subscriptions(ClientCore& client, size_t mark) override {
         if (peers_.subscribers.holds_reply(client)) SubscriberSync::queue_held_reply(client, mark);
     }
+    void release_held(ClientCore& client) override { forwarder_.release_held(client); }
     void end_watch(ClientCore& client) override;
     void forget(ClientCore& client) override;
     void ask_synced(const WriteAcks& writes) override { replicator_.ask_synced(writes); }

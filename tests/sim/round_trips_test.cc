@@ -42,18 +42,19 @@ TEST_P(RoundTrips, AForwardedWriteTakesTwoAndAllElseOne) {
     EXPECT_EQ(round_trips(b_, "GET k", bulk("2")), 1);
 }
 
-/// A quorum read runs again if digests differ, and must not see a later write of its pipeline then.
+/// A quorum read runs again if digests differ. Unless it has one key, it must not see a later write then.
 class QuorumRoundTrips : public RoundTrips {};
 
-TEST_P(QuorumRoundTrips, AWriteWaitsForEachReadThatCouldSeeIt) {
+TEST_P(QuorumRoundTrips, AWriteWaitsOnlyForReadsOfSeveralKeys) {
     ASSERT_EQ(round_trips(a_, "MSET x 1 y 1", "+OK\r\n"), 1);
     const std::string one = bulk("1");
     EXPECT_EQ(round_trips(a_, "GET x\r\nSET y 1", one + "+OK\r\n"), 1);
+    EXPECT_EQ(round_trips(a_, "GET y\r\nSET y 1", one + "+OK\r\n"), 1);
     EXPECT_EQ(round_trips(a_, "MGET x y\r\nSET y 1", "*2\r\n" + one + one + "+OK\r\n"), 2);
-    EXPECT_EQ(round_trips(a_, "GET y\r\nEVAL \"return redis.call('SET', 'y', 1)\" 1 x", one + "+OK\r\n"), 2);
+    EXPECT_EQ(round_trips(a_, "GET y\r\nEVAL \"return redis.call('SET', 'y', 1)\" 1 x", one + "+OK\r\n"), 1);
     const std::string transaction = "MULTI\r\nSET x 1\r\nSET y 1\r\nEXEC";
     const std::string replies = "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n";
-    EXPECT_EQ(round_trips(a_, "GET y\r\n" + transaction, one + replies), 2);
+    EXPECT_EQ(round_trips(a_, "GET y\r\n" + transaction, one + replies), 1);
 }
 
 TEST_P(QuorumRoundTrips, PatchesOfSeveralShardsTakeOne) {

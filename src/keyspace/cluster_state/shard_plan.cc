@@ -190,6 +190,13 @@ Quorum::Quorum(const ShardPlan& plan, Consistency level, bool writes) {
     if (writes && owners != next_owners) add(plan, level, next_owners, local);
 }
 
+Quorum Quorum::of_usable_owners(const ShardPlan& plan, Consistency level) {
+    Quorum quorum(plan, level, false);
+    for (size_t place = 0; place < plan.owners; ++place)
+        if (plan.replicas[place].usable) quorum.count(place);
+    return quorum;
+}
+
 Quorum Quorum::after_move(const ShardPlan& plan, Consistency level) {
     const ReplicaMasks masks = replica_masks(plan);
     Quorum quorum;

@@ -92,6 +92,8 @@ class Quorum {
     Quorum(const ShardPlan& plan, Consistency level, bool writes);
     /// The quorum that a read needs once the ring's move is finished.
     static Quorum after_move(const ShardPlan& plan, Consistency level);
+    /// The quorum of a read that all present replicas answer, except those that are down.
+    static Quorum of_usable_owners(const ShardPlan& plan, Consistency level);
 
     /// The replica at this place of the plan has answered (or a stand-in for it).
     void count(size_t replica) { have_ |= 1u << replica; }

@@ -18,9 +18,9 @@ std::unique_ptr<ClientState> internal_state() {
     return state;
 }
 
-/// A script or transaction sees what its client's port shows. TORC.ON shows the node as it is.
+/// A script, transaction or PUBLISH sees what its client's port shows. TORC.ON shows the node as it is.
 PortView view_of_forwarded(const CommandSpec* spec, uint8_t trace_flags) {
-    if (spec == nullptr || (spec->flags & kRunsCommands) == 0) return PortView::mixed;
+    if (spec == nullptr || (spec->flags & (kRunsCommands | kPublishes)) == 0) return PortView::mixed;
     if ((trace_flags & kTraceOfStandalone) != 0) return PortView::standalone;
     return (trace_flags & kTraceOfClusterNode) != 0 ? PortView::cluster_node : PortView::mixed;
 }

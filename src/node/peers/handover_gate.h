@@ -36,8 +36,8 @@ class HandoverGate {
     void delay_while(std::function<bool()> has_work) { has_other_work_ = std::move(has_work); }
     /// Tells the node that this worker no longer acts on any topology.
     void stop() { cluster_.worker_gone(this); }
-    /// A command that runs in parts keeps a copy until its last part has ended, even if its client has left.
-    /// No databases are swapped meanwhile, and no keys begin to move.
+    /// A command that is held, or runs in parts, keeps a copy until it has ended, even if its client has
+    /// left. No databases are swapped meanwhile, and no keys begin to move.
     const std::shared_ptr<void>& split_command_mark() const { return split_command_mark_; }
     /// True if a command on data must wait for the ring's swap. Forwarded commands run until all members are
     /// quiet. A later one may come from a node that has the new numbers already.

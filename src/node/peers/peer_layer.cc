@@ -63,6 +63,14 @@ int64_t PeerLayer::wait_within_deadline_ms(const ClientCore& client, int64_t wai
     return std::clamp<int64_t>(deadline_ms - local.deadline_time_ms() - kRefusalLeadMs, 1, wait_ms);
 }
 
+int64_t PeerLayer::replica_timeout_ms(const ClientCore& client) const {
+    const RequestOptions& request = client.cluster.request;
+    const int64_t timeout_ms = clock.request_timeout_ms();
+    if (request.deadline_ms == 0) return timeout_ms;
+    const int64_t left_ms = latest_start_ms(request.source, request.deadline_ms) - local.deadline_time_ms();
+    return std::clamp(left_ms * 3 / 4, timeout_ms / 16, timeout_ms);
+}
+
 void PeerLayer::relay_events(const CommandEvents& command) {
     command.for_each(
         [this](std::span<const KeyEvent> some) { events.relay(some); },

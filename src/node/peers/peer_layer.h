@@ -55,6 +55,9 @@ struct PeerLayer {
     /// Shortens the wait of a forwarded command, so that a refusal reaches its sender before that reports
     /// INDOUBT.
     int64_t wait_within_deadline_ms(const ClientCore& client, int64_t wait_ms) const;
+    /// How long the client's command may wait for other replicas. A forwarded one gets three quarters of the
+    /// time that it has left, so that the replies behind it still arrive.
+    int64_t replica_timeout_ms(const ClientCore& client) const;
     /// See ClusterHooks. Only the node's first worker calls it.
     void relay_events(const CommandEvents& command);
 

@@ -2,11 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <memory>
+#include <utility>
+
 #include "base/cluster_errors.h"
 #include "base/mutant.h"
 #include "commands/db_argument.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/clients/key_waits.h"
+#include "node/routing/hold_queue.h"
 
 namespace torc {
 namespace {
@@ -14,6 +18,11 @@ namespace {
 /// The bytes of one connection that may be on their way to other nodes. It lies well below
 /// BusExecutor::kMaxWaitingBytes, so that no request is turned away while a later one is accepted.
 constexpr size_t kMaxForwardedBytes = size_t{4} << 20;
+
+/// The load that a thread's clients may have in flight before each is limited to its share. A command weighs
+/// its bytes and kWordLoad for each word, so the window holds about 5,000 small SETs.
+constexpr size_t kWindow = size_t{4} << 20, kWordLoad = 256;
+constexpr size_t kWindowOfSeveralDatacenters = 4 * kWindow;
 
 bool uses_data(const CommandSpec& spec) {
     return !spec.keys.empty() || spans_keyspace(spec) || runs_script(spec) || runs_queue(spec);
@@ -23,12 +32,24 @@ bool may_wake_waiters(const CommandSpec& spec) {
     return may_add_elements(spec) || runs_script(spec);
 }
 
+/// True for a command that uses only the keys that it names, and replies without waiting for another client.
+bool is_plain(const RouteInput& in) {
+    const CommandSpec& spec = in.spec();
+    return (in.command.one_key || spec.spread == Spread::by_keys) &&
+           (spec.flags & (kWrite | kReadonly)) != 0 && !runs_script(spec) && !may_wait_for_elements(spec);
+}
+
+bool is_message(const RouteInput& in, const PipelineStep& step) {
+    return (in.spec().flags & kPublishes) != 0 && !step.path;
+}
+
 /// Behind a forwarded leaderless command, a blocking pop could block that command's retry. And once it
 /// blocks, invalidations no longer wait for the replies of earlier reads.
 bool may_pop_at_once(const RouteInput& in) {
     const ClusterClient& state = in.client.cluster;
     return (in.spec().categories & kCatStream) == 0 && in.is_from_client() && state.forwards == 0 &&
-           state.reads.empty() && !in.client.state->tracking.on.load(std::memory_order_relaxed);
+           state.held == nullptr && state.reads.empty() &&
+           !in.client.state->tracking.on.load(std::memory_order_relaxed);
 }
 
 }  // namespace
@@ -55,10 +76,14 @@ Routed Admission::admit(const RouteInput& in) {
         if (const Routed admitted = admit_from_client(in); __builtin_expect(admitted != Routed::here, 0))
             return admitted;
     }
-    // Requests that took another way, or went by an older topology, must be answered first.
-    if (__builtin_expect(state.forwards != 0, 0) && !state.attempt.joined &&
-        !state.may_follow(rules_.is_write(in), peers_.plans.topology().version))
-        return in.wait_for_replies();
+    if (__builtin_expect(state.forwards != 0, 0) && !state.attempt.joined) {
+        const bool write = rules_.is_write(in);
+        // Requests that took another way, or went by an older topology, must be answered first.
+        if (!state.may_follow(write, peers_.plans.topology().version) ||
+            (state.must_queue_here(write) && uses_data(in.spec()) && !is_plain(in)))
+            return in.wait_for_replies();
+    }
+    if (!replies.empty() && rules_.is_write(in)) state.last_write_reply = replies.next_number();
     return in.is_from_client() && !state.attempt.joined ? admit_to_pipeline(in) : Routed::here;
 }
 
@@ -68,18 +93,80 @@ inline Routed Admission::admit_to_pipeline(const RouteInput& in) {
     constexpr int64_t kLongestReservationMs = 1000;
     if (holds_for_any(in.client, in.spec(), may_wake_waiters))
         in.client.cluster.may_reserve_until_ms = peers_.clock.now_ms() + kLongestReservationMs;
-    PipelineOrder& order = in.client.cluster.pipeline;
+    ClusterClient& state = in.client.cluster;
     const PipelineStep step = pipeline_step_of(in, rules_, peers_.plans, path_to_leader_);
     // A read of this replica's copy hasn't taken the path to the coordinator. The next ones will.
-    if (!in.client.cluster.reads.empty() && peers_.plans.ring().traits().has_one_coordinator && step.path &&
+    if (!state.reads.empty() && peers_.plans.ring().traits().has_one_coordinator && step.path &&
         step.path->to == CommandPath::To::coordinator && step.path->id != peers_.cluster.self) {
         constexpr int64_t kForwardReadsMs = 1000;
-        in.client.cluster.forwards_reads_until_ms = peers_.clock.now_ms() + kForwardReadsMs;
+        state.forwards_reads_until_ms = peers_.clock.now_ms() + kForwardReadsMs;
         return in.wait_for_replies();
     }
-    if (!in.client.replies->empty()) return order.try_add(step) ? Routed::here : in.wait_for_replies();
-    order.begin(step);
+    if (in.client.replies->empty()) {
+        state.pipeline.begin(step);
+        return __builtin_expect(awaits_held_messages(in), 0) ? Routed::wait : Routed::here;
+    }
+    const Turn turn = turn_of(in, step);
+    if (turn == Turn::after_replies) return in.wait_for_replies();
+    state.must_hold = turn == Turn::held;
+    // A held message is ordered by the queue alone, so that the writes around it stay on one path.
+    if (!state.must_hold || !is_message(in, step)) state.pipeline.add(step);
+    if (state.must_hold && (state.held == nullptr || state.held->empty()))
+        state.held = std::make_shared<HoldQueue>(peers_.plans.topology().version);
+    if (state.held != nullptr) state.held->note_step(step, in.client.replies->next_number());
     return Routed::here;
+}
+
+/// For a command that finds others in flight.
+inline Admission::Turn Admission::turn_of(const RouteInput& in, const PipelineStep& step) const {
+    const ClusterClient& state = in.client.cluster;
+    const bool is_admitted = state.pipeline.admits(step);
+    const HoldQueue* const held = state.held.get();
+    if (__builtin_expect(held == nullptr || held->empty(), 1))
+        return is_admitted ? Turn::now : may_be_held(in, step) ? Turn::held : Turn::after_replies;
+    if (held->is_full() || held->topology() != peers_.plans.topology().version) return Turn::after_replies;
+    if (may_be_held(in, step)) return Turn::held;
+    if (!is_admitted || !is_plain(in) || may_add_elements(in.spec())) return Turn::after_replies;
+    // The command's event or invalidation would arrive before the message.
+    if (held->has_messages() && rules_.may_notify()) return Turn::after_replies;
+    if (held->has_only_messages()) return Turn::now;
+    if (!in.command.one_key || peers_.plans.ring().has_levels()) return Turn::after_replies;
+    return held->has_path(step.path->id) ? Turn::held : Turn::now;
+}
+
+/// True for PUBLISH, and for a push to a coordinator that has only some of the keys.
+bool Admission::may_be_held(const RouteInput& in, const PipelineStep& step) const {
+    // A publisher that listens gets its own message before the reply.
+    if (is_message(in, step)) return !is_listening(*in.client.state);
+    const RingTable& ring = peers_.plans.ring();
+    return may_add_elements(in.spec()) && is_plain(in) && !ring.traits().has_one_coordinator &&
+           !ring.has_levels() && !ring.state().colocation.is_changing() && step.path->id != 0;
+}
+
+/// Returns true if it has paused a command that subscribes or unsubscribes.
+inline bool Admission::awaits_held_messages(const RouteInput& in) {
+    if (!changes_subscriptions(in.spec()) ||
+        std::exchange(in.client.cluster.command.has_awaited_messages, true))
+        return false;
+    const HeldMessages& messages = rules_.held_messages();
+    const auto is_over = [&messages, end = messages.next_number()] { return !messages.has_any_before(end); };
+    return !is_over() &&
+           peers_.paused.pause(in.client, PauseReason::message, is_over, peers_.clock.request_timeout_ms());
+}
+
+/// A connection that has nothing in flight may always send, so it only ever waits for its own replies.
+inline bool Admission::fits_window(const RouteInput& in, size_t bytes) const {
+    ReplyQueue& replies = *in.client.replies;
+    const bool may_never_end = may_wait_for_elements(in.spec()) || in.spec().spread == Spread::wait;
+    const size_t load = may_never_end ? 0 : bytes + in.args.size() * kWordLoad;
+    replies.expect_load(load);
+    const size_t all = in.client.thread.load;
+    if (__builtin_expect(all < kWindow, 1) || replies.load() == 0) return true;
+    const size_t window =
+        peers_.plans.ring().state().has_several_datacenters() ? kWindowOfSeveralDatacenters : kWindow;
+    // While connections are still arriving, their shares add up to more than the window.
+    return all < window ||
+           (all < 2 * window && replies.load() + load <= window / peers_.local.clients().size());
 }
 
 inline Routed Admission::admit_from_client(const RouteInput& in) {
@@ -90,11 +177,12 @@ inline Routed Admission::admit_from_client(const RouteInput& in) {
             "ERR a command of {} bytes is too large for a cluster, whose nodes send each other at most {}",
             bytes, limit));
     }
-    if (const size_t under_way = in.client.cluster.forwarded_bytes; __builtin_expect(under_way != 0, 0)) {
-        if (runs_queue(in.spec())) bytes = in.client.state->queued_bytes;
-        if (under_way + bytes + in.args.size() * sizeof(std::string) > kMaxForwardedBytes)
-            return in.wait_for_replies();
-    }
+    if (runs_queue(in.spec()))
+        bytes = in.client.state->queued_bytes + in.client.state->queue.size() * kWordLoad;
+    const size_t under_way = in.client.cluster.forwarded_bytes;
+    if (!fits_window(in, bytes) ||
+        (under_way != 0 && under_way + bytes + in.args.size() * sizeof(std::string) > kMaxForwardedBytes))
+        return in.wait_for_replies();
     // An older release may have joined since the client selected its database.
     if (__builtin_expect(selected_db(*in.client.state) != 0, 0) && !peers_.cluster.databases_enabled.load() &&
         ((in.spec().flags & kReadonly) != 0 || rules_.is_write(in)))

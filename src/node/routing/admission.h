@@ -1,8 +1,9 @@
 // Checks that a command may be routed now: that it isn't too late or too large, that this node takes
 // commands, and that it overtakes no earlier command of its connection which it must follow
-// (pipeline_step.h).
+// (pipeline_step.h). It also limits the commands that this thread has in flight.
 //
-// The functions return Routed::here if the command may go on. Otherwise they have paused or refused it.
+// The functions return Routed::here if the command may go on, which ClusterClient::must_hold may limit to
+// joining the HoldQueue. Otherwise they have paused or refused it.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -24,7 +25,12 @@ class Admission {
 
   private:
     Routed admit_from_client(const RouteInput& in);
+    bool fits_window(const RouteInput& in, size_t bytes) const;
+    bool awaits_held_messages(const RouteInput& in);
     Routed admit_to_pipeline(const RouteInput& in);
+    enum class Turn : uint8_t { now, held, after_replies };
+    Turn turn_of(const RouteInput& in, const PipelineStep& step) const;
+    bool may_be_held(const RouteInput& in, const PipelineStep& step) const;
 
     PeerLayer& peers_;
     const CommandRules& rules_;

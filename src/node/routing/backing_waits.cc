@@ -73,10 +73,9 @@ Routed BackingWaits::await_whole_shards(const RouteInput& in, const ShardSet& sh
         const Need need = peers_.own_copy.need_of(shard, Use::whole_shard, level);
         to_fetch[shard] = need == Need::wait;
         to_compare[shard] = need == Need::comparison;
-        Quorum usable(plan, level == Consistency::local_quorum ? level : Consistency::quorum, false);
-        for (size_t place = 0; place < plan.owners; ++place)
-            if (plan.replicas[place].usable) usable.count(place);
-        is_hopeless |= !usable.met();
+        is_hopeless |=
+            !Quorum::of_usable_owners(plan, level == Consistency::local_quorum ? level : Consistency::quorum)
+                 .met();
     });
     if (is_hopeless) return refuse_for_lack_of_majority(in);
     if (to_fetch.any()) return await_fetches(in, to_fetch, too_slow);

@@ -79,6 +79,13 @@ class CommandRules {
     /// The error of a write that the log refuses.
     std::string log_error() const { return log_refusal(worker_.node); }
 
+    /// True if a command may cause a keyspace event or an invalidation on any node.
+    bool may_notify() const {
+        return worker_.node.notifier.reports_commands() ||
+               (worker_.node.news_wishes.load(std::memory_order_relaxed) & KeyNews::kChanges) != 0;
+    }
+    HeldMessages& held_messages() const { return worker_.node.held_messages; }
+
     // ---- permissions
     bool is_permitted(ClientState& client, const CommandSpec& spec, Args args) const;
     /// The NOPERM error, if any. A denial is also noted in ACL LOG.

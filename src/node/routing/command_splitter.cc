@@ -70,6 +70,13 @@ struct CommandSplitter::PartName {
     friend auto operator<=>(const PartName&, const PartName&) = default;
 };
 
+/// For the words of a read. This node may serve it without being the coordinator.
+bool CommandSplitter::coordinates_all(Args words) const {
+    return std::ranges::all_of(words.subspan(1), [this](std::string_view key) {
+        return remote_coordinator_of(peers_.plans.plan(shard_of(peers_.plans.ring().slot_of(key)))) == 0;
+    });
+}
+
 template <class NameOf>
 Routed CommandSplitter::split(const RouteInput& in, PartSender* leaders, NameOf name_of) {
     const CommandSpec& spec = in.spec();
@@ -95,6 +102,8 @@ Routed CommandSplitter::split(const RouteInput& in, PartSender* leaders, NameOf 
         part.request.shard = shard_of(peers_.plans.ring().slot_of(words[1]));
         // A part for a peer follows its first key's coordinator, so that it survives a failover.
         if (name.node == peers_.cluster.self) part.request.node = name.node;
+        part.request.is_on_path = in.is_from_client() && leaders == nullptr &&
+                                  (name.node != peers_.cluster.self || coordinates_all(words));
         part.places = std::move(keys);
     }
     return send(in, spec.gather, parts, leaders);
@@ -198,12 +207,12 @@ Routed CommandSplitter::bind(const RouteInput& in, GatherKind kind, std::span<Co
         if (const Routed admitted = leaders->admit_parts(in, parts); admitted != Routed::here)
             return admitted;
     const auto gather = forwarder_.begin_gather(in.client, kind);
-    if (may_change_data(in.spec())) {
-        gather->note_writes();
-        if (leaders != nullptr || in.spec().spread != Spread::flush)
-            note_coordinators(in.client.cluster, parts);
-    }
+    if (may_change_data(in.spec())) gather->note_writes();
+    const bool notes_writes =
+        may_change_data(in.spec()) && (leaders != nullptr || in.spec().spread != Spread::flush);
+    if (notes_writes) in.client.cluster.forget_writes();
     for (CommandPart& part : parts) {
+        if (notes_writes && !part.is_linearizable) forwarder_.note_write(in.client.cluster, part.request);
         const size_t number = gather->expect(std::move(part.places));
         if (goes_by_stream(part))
             part.request.done = [gather, number](std::string_view reply) { gather->part(number, reply); };
@@ -224,22 +233,6 @@ Routed CommandSplitter::send(const RouteInput& in, GatherKind kind, std::span<Co
             forwarder_.send(std::move(part.request));
     }
     return routed;
-}
-
-/// Notes the nodes on which the leaderless parts of a write will run. A later WAIT asks them.
-void CommandSplitter::note_coordinators(ClusterClient& state, std::span<CommandPart> parts) {
-    state.writes = nullptr;
-    state.wrote_at.clear();
-    for (CommandPart& part : parts) {
-        if (part.is_linearizable) continue;
-        const NodeId target = remote_coordinator_of(peers_.plans.plan(part.request.shard));
-        if (target == 0) {
-            if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
-            part.request.writes = state.writes;
-        } else if (std::ranges::count(state.wrote_at, target) == 0) {
-            state.wrote_at.push_back(target);
-        }
-    }
 }
 
 }  // namespace torc

@@ -62,7 +62,7 @@ class CommandSplitter {
     Routed bind(const RouteInput& in, GatherKind kind, std::span<CommandPart> parts, PartSender* leaders);
     Routed send(const RouteInput& in, GatherKind kind, std::span<CommandPart> parts, PartSender* leaders);
     void send_next(const std::shared_ptr<Flush>& flush);
-    void note_coordinators(ClusterClient& state, std::span<CommandPart> parts);
+    bool coordinates_all(Args words) const;
 
     PeerLayer& peers_;
     Forwarder& forwarder_;

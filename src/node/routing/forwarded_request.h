@@ -58,6 +58,8 @@ struct ForwardedRequest {
     // ---- where it runs
     ShardId shard = 0;  // on this shard's coordinator, which may be this node
     NodeId node = 0;    // or, if not 0, on this node only
+    /// The client's later commands on its keys go to the same node, and so needn't wait for it.
+    bool is_on_path = false;
 
     // ---- who sent it
     uint64_t session = 0;                // the client's id

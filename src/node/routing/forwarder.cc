@@ -14,6 +14,7 @@
 #include "node/local/core/command_databases.h"
 #include "node/local/dispatch/forward_accounting.h"
 #include "node/routing/forward_op.h"
+#include "node/routing/hold_queue.h"
 
 namespace torc {
 namespace {
@@ -37,10 +38,28 @@ bool has_slow_coordinator(const PeerLayer& peers, const ShardPlan& plan, bool wr
     return peer != nullptr && peer->is_leaving;
 }
 
-/// Reserves the place of the current command's reply.
-ReplyTicket reserve_reply(ClientCore& client, std::string_view reply = {}) {
+/// Reserves the place of the current command's reply, and returns its number.
+uint64_t reserve_reply(ClientCore& client, std::string_view reply = {}) {
     client.reply_is_pending = true;
-    return {client.replies, client.replies->push_pending(reply, 0, 0, client.reply_is_muted)};
+    return client.replies->push_pending(reply, 0, 0, client.reply_is_muted);
+}
+
+void take_client_fields(ForwardedRequest& request, const ClientCore& client) {
+    request.session = client.state->id;
+    request.origin = client.replies;
+    request.commands.db = selected_db(*client.state);
+    request.trace = trace_route_of(client);
+    request.resp3 = client.reply.protocol() == 3;
+    request.readonly = client.state->readonly.load(std::memory_order_relaxed);
+    request.read_level = client.cluster.request.read_level;
+    request.write_level = client.cluster.request.write_level;
+}
+
+/// About as much as the request takes in an executor's queue.
+uint32_t queued_bytes(const ForwardedRequest& request) {
+    const size_t bytes = sizeof(BusExecutor::Settings) + request.commands.bytes().size() +
+                         request.commands.words() * sizeof(std::string);
+    return static_cast<uint32_t>(std::min<size_t>(bytes, UINT32_MAX));
 }
 
 /// The client's next commands wait, since the reply decides which database they run in.
@@ -55,30 +74,36 @@ void follow_selects(ClientCore& client, ForwardedRequest& request) {
 
 }  // namespace
 
-void Forwarder::bind_to_client(ClientCore& client, ForwardedRequest& request) {
-    ClusterClient& state = client.cluster;
-    request.session = client.state->id;
-    request.origin = client.replies;
-    request.commands.db = selected_db(*client.state);
-    request.trace = trace_route_of(client);
-    request.resp3 = client.reply.protocol() == 3;
-    request.readonly = client.state->readonly.load(std::memory_order_relaxed);
-    request.read_level = state.request.read_level;
-    request.write_level = state.request.write_level;
-    state.begin_forward(request.write, peers_.plans.topology().version);
-    state.forwards_resendable |= !request.write || request.resendable;
-    // An executor relays one write at a time.
-    if (request.keys.empty() || client.feeder != nullptr) return;
-    request.place = retry_orders_[request.session].add(
-        {.keys = std::move(request.keys), .writes = request.write, .is_part = request.order == 0},
-        state.forwards_version);
+/// Without a usable replica this node coordinates as a fallback, or refuses.
+NodeId Forwarder::target_of(const ForwardedRequest& request) const {
+    const NodeId target = request.node != 0 ? request.node : coordinator_of(peers_.plans.plan(request.shard));
+    return target != 0 ? target : peers_.cluster.self;
 }
 
-void Forwarder::end_forward(ClientCore& client, RetryOrder::Place place, std::string_view reply) {
-    client.cluster.end_forward();
-    if (place == 0) return;
+Forwarder::Booking Forwarder::begin_forward(ClientCore& client, ForwardedRequest& request, uint64_t reply) {
+    ClusterClient& state = client.cluster;
+    Booking booking{.bytes = queued_bytes(request),
+                    .is_to_self = request.is_on_path && target_of(request) == peers_.cluster.self};
+    state.begin_forward(request.write, peers_.plans.topology().version);
+    state.forwarded_bytes += booking.bytes;
+    state.forwards_to_self += booking.is_to_self ? 1 : 0;
+    state.forwards_resendable |=
+        (!request.write || request.resendable) && !(booking.is_to_self && request.keys.empty());
+    // An executor relays one write at a time.
+    if (request.keys.empty() || client.feeder != nullptr) return booking;
+    booking.place = request.place = retry_orders_[request.session].add(
+        {.keys = std::move(request.keys), .writes = request.write, .reply = reply}, state.forwards_version);
+    return booking;
+}
+
+void Forwarder::end_forward(ClientCore& client, Booking booking, std::string_view reply) {
+    ClusterClient& state = client.cluster;
+    state.end_forward();
+    state.forwarded_bytes -= booking.bytes;
+    state.forwards_to_self -= booking.is_to_self ? 1 : 0;
+    if (booking.place == 0) return;
     if (const auto order = retry_orders_.find(client.state->id); order != retry_orders_.end())
-        order->second.note_ended(place, reply.starts_with('-'));
+        order->second.note_ended(booking.place, reply.starts_with('-'));
 }
 
 RetryOrder* Forwarder::retry_order_of(const ForwardedRequest& request) {
@@ -87,52 +112,104 @@ RetryOrder* Forwarder::retry_order_of(const ForwardedRequest& request) {
 }
 
 Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
-    ClusterClient& state = client.cluster;
-    request.order = state.next_order++;
-    bind_to_client(client, request);
+    take_client_fields(request, client);
     request.local = client.state->local;
-    // An earlier read of another key may be sent again, and would then take effect after this write.
-    request.finishable =
-        !state.forwards_resendable && !request.waits && !request.transaction && client.feeder == nullptr;
-    const ShardPlan& plan = peers_.plans.plan(request.shard);
-    if (client.feeder != nullptr) {
-        // A later owner may have handed the shard over to this node already, and must then send the write
-        // back. The write can't go in circles, because each hop but the last leads to a later owner.
-        request.relayed = plan.best <= plan.self || plan.replicas[static_cast<size_t>(plan.best)].ceded ||
-                          plan.self_stepped_down();
-        if (state.request.deadline_ms != 0 && !request.waits) {
-            const int64_t left_ms = peers_.latest_start_ms(state.request.source, state.request.deadline_ms) -
-                                    peers_.local.deadline_time_ms();
-            request.deadline_ms = peers_.clock.now_ms() + std::max<int64_t>(left_ms, 1);
-        }
-        state.forwards_astray = true;  // its writes are relayed, but its reads are answered here
-        // This node won't learn which replicas have the write.
-        if (request.write && state.writes != nullptr) state.writes->add(nullptr);
-    } else if (request.write) {
-        state.writes = nullptr;
-        state.wrote_at.assign(1, request.node != 0 ? request.node : coordinator_of(plan));
-    }
-    if (state.forwards >= kSlowCoordinatorWindow && has_slow_coordinator(peers_, plan, request.write))
-        state.forwards_astray = state.forwards_write = true;  // the next command waits for all replies
-    const size_t bytes = request.commands.bytes().size() + request.commands.words() * sizeof(std::string);
-    state.forwarded_bytes += bytes;
-    request.done = [this, ticket = reserve_reply(client), bytes,
-                    place = request.place](std::string_view reply) {
-        if (ClientCore* const origin = ticket.client()) {
-            if (origin->cluster.waits_elsewhere)
-                reply = origin->end_remote_wait(reply, origin->cluster.forwards_write);
-            end_forward(*origin, place, reply);
-            origin->cluster.forwarded_bytes -= bytes;
-        }
-        ticket.complete(reply);
-    };
-    if (__builtin_expect(!request.selects.empty(), 0)) follow_selects(client, request);
-    send(std::move(request));
+    if (client.feeder != nullptr) limit_relay(client, request);
+    send_whole(client, std::move(request), reserve_reply(client));
     return Routed::elsewhere;
 }
 
+Routed Forwarder::hold(ClientCore& client, ForwardedRequest&& request) {
+    take_client_fields(request, client);
+    request.is_on_path = true;
+    std::shared_ptr<void> mark =
+        request.keys.empty() ? rules_.held_messages().add() : peers_.handover.split_command_mark();
+    client.cluster.forwarded_bytes += queued_bytes(request);
+    const NodeId target = target_of(request);
+    client.cluster.held->push({std::move(request), reserve_reply(client), target, std::move(mark)});
+    release_held(client);
+    return Routed::elsewhere;
+}
+
+void Forwarder::release_held(ClientCore& client) {
+    ClusterClient& state = client.cluster;
+    HoldQueue& queue = *state.held;
+    while (!queue.empty()) {
+        const NodeId target = state.forwards_astray ? 0 : target_of(queue.front().request);
+        const bool is_strict = state.forwards_astray || queue.topology() != peers_.plans.topology().version;
+        if (const auto awaited = queue.awaited_reply(*client.replies, target, is_strict))
+            return client.replies->wake_at(*awaited);
+        HoldQueue::Command command = queue.pop();
+        state.forwarded_bytes -= queued_bytes(command.request);
+        send_whole(client, std::move(command.request), command.reply, std::move(command.mark));
+    }
+    state.held = nullptr;
+}
+
+/// For a command that an executor passes on.
+void Forwarder::limit_relay(ClientCore& client, ForwardedRequest& request) const {
+    ClusterClient& state = client.cluster;
+    const ShardPlan& plan = peers_.plans.plan(request.shard);
+    // A later owner may have handed the shard over to this node already, and must then send the write
+    // back. The write can't go in circles, because each hop but the last leads to a later owner.
+    request.relayed = plan.best <= plan.self || plan.replicas[static_cast<size_t>(plan.best)].ceded ||
+                      plan.self_stepped_down();
+    if (state.request.deadline_ms != 0 && !request.waits) {
+        const int64_t left_ms = peers_.latest_start_ms(state.request.source, state.request.deadline_ms) -
+                                peers_.local.deadline_time_ms();
+        request.deadline_ms = peers_.clock.now_ms() + std::max<int64_t>(left_ms, 1);
+    }
+    state.forwards_astray = true;  // its writes are relayed, but its reads are answered here
+    // This node won't learn which replicas have the write.
+    if (request.write && state.writes != nullptr) state.writes->add(nullptr);
+}
+
+void Forwarder::note_write(ClusterClient& state, ForwardedRequest& request) const {
+    const NodeId target = target_of(request);
+    if (target == peers_.cluster.self) {
+        if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
+        request.writes = state.writes;
+    } else if (std::ranges::count(state.wrote_at, target) == 0) {
+        state.wrote_at.push_back(target);
+    }
+}
+
+/// Makes the first attempt of a command that isn't split. `reply` is its number in the client's queue.
+void Forwarder::send_whole(ClientCore& client, ForwardedRequest&& request, uint64_t reply,
+                           std::shared_ptr<void> mark) {
+    ClusterClient& state = client.cluster;
+    request.order = state.next_order++;
+    const Booking booking = begin_forward(client, request, reply);
+    // An earlier read of another key may be sent again, and would then take effect after this write.
+    request.finishable =
+        !state.forwards_resendable && !request.waits && !request.transaction && client.feeder == nullptr;
+    if (request.write && client.feeder == nullptr) {
+        state.forget_writes();
+        note_write(state, request);
+    }
+    if (state.forwards >= kSlowCoordinatorWindow &&
+        has_slow_coordinator(peers_, peers_.plans.plan(request.shard), request.write))
+        state.forwards_astray = state.forwards_write = true;  // the next command waits for all replies
+    if (request.is_on_path) client.replies->note_sent_to(reply, target_of(request));
+    request.done = [this, ticket = ReplyTicket(client.replies, reply), booking](std::string_view bytes) {
+        if (ClientCore* const origin = ticket.client()) {
+            if (origin->cluster.waits_elsewhere)
+                bytes = origin->end_remote_wait(bytes, origin->cluster.forwards_write);
+            end_forward(*origin, booking, bytes);
+        }
+        ticket.complete(bytes);
+    };
+    if (__builtin_expect(mark != nullptr, 0))
+        request.done = [mark = std::move(mark), done = std::move(request.done)](std::string_view bytes) {
+            done(bytes);
+        };
+    if (__builtin_expect(!request.selects.empty(), 0)) follow_selects(client, request);
+    send(std::move(request));
+}
+
 std::shared_ptr<Gather> Forwarder::begin_gather(ClientCore& client, GatherKind kind) {
-    auto gather = std::make_shared<Gather>(kind, client.reply.protocol() == 3, reserve_reply(client));
+    auto gather = std::make_shared<Gather>(kind, client.reply.protocol() == 3,
+                                           ReplyTicket(client.replies, reserve_reply(client)));
     gather->seed(rng_.next());
     gather->bound(client.bounds.reply_bytes);
     // WAIT uses no database, and may never end.
@@ -142,11 +219,11 @@ std::shared_ptr<Gather> Forwarder::begin_gather(ClientCore& client, GatherKind k
 
 void Forwarder::bind_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
                           ForwardedRequest& request) {
-    bind_to_client(client, request);
-    client.cluster.forwards_astray = true;
-    request.done = [this, gather, part, origin = client.replies,
-                    place = request.place](std::string_view reply) {
-        if (ClientCore* const sender = origin->client()) end_forward(*sender, place, reply);
+    take_client_fields(request, client);
+    const Booking booking = begin_forward(client, request, gather->ticket().number());
+    client.cluster.forwards_astray |= !request.is_on_path;
+    request.done = [this, gather, part, booking](std::string_view reply) {
+        if (ClientCore* const sender = gather->ticket().client()) end_forward(*sender, booking, reply);
         gather->part(part, reply);
     };
 }
@@ -158,9 +235,8 @@ void Forwarder::send(ForwardedRequest&& request) {
     if (__builtin_expect(request.waits, 0) && request.attempts != 0) aim_blocked_command(request);
     if (request.deadline_ms == 0)
         request.deadline_ms = peers_.clock.now_ms() + peers_.clock.request_timeout_ms();
-    const NodeId target = request.node != 0 ? request.node : coordinator_of(peers_.plans.plan(request.shard));
-    // Without a usable replica this node coordinates as a fallback, or refuses.
-    if (target == 0 || target == peers_.cluster.self)
+    const NodeId target = target_of(request);
+    if (target == peers_.cluster.self)
         run_here(std::move(request));
     else
         send_to_peer(std::move(request), target);
@@ -203,7 +279,7 @@ void Forwarder::send_to_peer(ForwardedRequest&& request, NodeId target) {
 }
 
 void Forwarder::run_here(ForwardedRequest&& request) {
-    if (ClientCore* const client = request.client()) client->cluster.forwards_astray = true;
+    if (ClientCore* const client = request.client()) client->cluster.forwards_astray |= !request.is_on_path;
     LocalRunner::Task task;
     task.spec = request.transaction ? nullptr : errand_command(request.commands.name());
     task.transaction = request.transaction;
@@ -222,7 +298,7 @@ void Forwarder::run_here(ForwardedRequest&& request) {
     task.settings.local = request.local;
     task.settings.scripts_cross_slots = request.scripts_cross_slots;
     task.settings.origin_user = request.user;
-    task.session = request.order != 0 || request.waits ? request.session : 0;
+    task.session = request.order != 0 || request.waits || request.is_on_path ? request.session : 0;
     task.origin = request.origin;
     if (request.waits) {
         task.commands = request.commands;
@@ -293,7 +369,8 @@ bool Forwarder::run_on_peers(ClientCore& client, Args words, std::string_view re
     for (const Peer& peer : peers_.plans.topology().peers)
         if (peer.liveness == Liveness::alive) alive.push_back(peer.id);
     if (alive.empty()) return false;
-    const ReplyTicket ticket = reply.empty() ? ReplyTicket() : reserve_reply(client, reply);
+    const ReplyTicket ticket =
+        reply.empty() ? ReplyTicket() : ReplyTicket(client.replies, reserve_reply(client, reply));
     const auto missing = std::make_shared<size_t>(alive.size());
     for (const NodeId peer : alive) {
         ForwardedRequest request;

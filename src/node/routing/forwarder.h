@@ -53,12 +53,16 @@ class Forwarder {
 
     /// Forwards the client's current command. The target's reply becomes the client's.
     Routed forward(ClientCore& client, ForwardedRequest&& request);
+    /// Does so when its turn has come in the client's HoldQueue, which must exist.
+    Routed hold(ClientCore& client, ForwardedRequest&& request);
 
     /// Begins the reply to a command that is split into parts.
     std::shared_ptr<Gather> begin_gather(ClientCore& client, GatherKind kind);
     /// Prepares a part that is passed to send() later. The client's next commands don't overtake it.
     void bind_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
                    ForwardedRequest& request);
+    /// Notes the node on which a write or a part of it will run. A later WAIT asks that node.
+    void note_write(ClusterClient& state, ForwardedRequest& request) const;
     /// Makes one attempt. ForwardOp calls it for the next one.
     void send(ForwardedRequest&& request);
 
@@ -68,14 +72,26 @@ class Forwarder {
     /// For the merges that ForwardOps keep.
     SpareBuffers& buffers() { return buffers_; }
 
-    /// See ClusterHooks for these three.
+    /// See ClusterHooks for these four.
+    void release_held(ClientCore& client);
     bool run_on_peers(ClientCore& client, Args words, std::string_view reply);
     void end_watch(ClientCore& client);
     void forget(ClientCore& client);
 
   private:
-    void bind_to_client(ClientCore& client, ForwardedRequest& request);
-    void end_forward(ClientCore& client, RetryOrder::Place place, std::string_view reply);
+    /// What a request has added to its connection's state, until it ends.
+    struct Booking {
+        RetryOrder::Place place = 0;
+        uint32_t bytes = 0;  // at most UINT32_MAX of them
+        bool is_to_self = false;
+    };
+
+    NodeId target_of(const ForwardedRequest& request) const;
+    void send_whole(ClientCore& client, ForwardedRequest&& request, uint64_t reply,
+                    std::shared_ptr<void> mark = nullptr);
+    void limit_relay(ClientCore& client, ForwardedRequest& request) const;
+    Booking begin_forward(ClientCore& client, ForwardedRequest& request, uint64_t reply);
+    void end_forward(ClientCore& client, Booking booking, std::string_view reply);
     void aim_blocked_command(ForwardedRequest& request) const;
     void send_to_peer(ForwardedRequest&& request, NodeId target);
     void run_here(ForwardedRequest&& request);

@@ -27,6 +27,7 @@ class Gather : public std::enable_shared_from_this<Gather> {
     size_t expect(std::vector<size_t> places = {});
     /// GatherKind::pages needs the slots of the keys.
     void use_slots_of(Colocation colocation) { colocation_ = std::move(colocation); }
+    const ReplyTicket& ticket() const { return ticket_; }
     void seed(uint64_t random) { rng_ = Rng(random); }
     /// The whole is an error when the parts' replies are larger than this together.
     void bound(size_t most_bytes) { room_bytes_ = most_bytes; }

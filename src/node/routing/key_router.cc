@@ -106,6 +106,8 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
     }
     state.attempt.joined = false;
     if (write && may_overtake_read(in, shard)) return in.wait_for_replies();
+    if (__builtin_expect(state.must_hold || state.must_queue_here(write), 0))
+        return forward_or_redirect(in, slot, plan, write);
     const bool runs_here = (!in.is_from_client() && !relays) || plan.best < 0 || plan.best == plan.self ||
                            (!write && may_read_here(in, peers_.plans.plan(shard, copies), slot));
     // EXEC is forwarded by its own router, which has just decided otherwise.
@@ -120,6 +122,8 @@ inline Routed KeyRouter::route_read_here(const RouteInput& in, ShardId shard, Co
     if (const Routed routed = wait_for_catch_up(in, shard); routed != Routed::here) return routed;
     const Consistency level = peers_.levels.level(in.client, false);
     const Need need = peers_.own_copy.need_of(shard, Use::read, level, copies);
+    if (need != Need::nothing && !can_read(in, peers_.plans.plan(shard, copies), level))
+        return Routed::refused;
     const bool runs_at_once = need == Need::nothing || (need == Need::digests && access == Access::read);
     if (runs_at_once && !in.client.cluster.request.must_join && !lacks_handoff(in)) return Routed::here;
     return read_quorum_first(in, shard, {.level = level}, false);
@@ -375,6 +379,9 @@ Routed KeyRouter::forward_or_redirect(const RouteInput& in, SlotId slot, const S
     request.gives_up_on_suspect = &in.spec() == &kFlushShardCommand;  // flush_part.h
     request.keys = rules_.touched_keys(in);
     request.shard = shard_of(slot);
+    if (__builtin_expect(in.client.cluster.must_hold, 0))
+        return forwarder_.hold(in.client, std::move(request));
+    request.is_on_path = in.is_from_client() && !may_wait_for_elements(in.spec());
     if (__builtin_expect(may_wait_for_elements(in.spec()), 0)) {
         request.waits = in.client.cluster.waits_elsewhere = true;
         request.deadline_ms = peers_.clock.now_ms() + kForeverMs;
@@ -427,6 +434,17 @@ Routed KeyRouter::wait_until_current(const RouteInput& in, ShardId shard, bool w
     state.attempt.is_behind = false;
     return waits_.await_whole_shards(in, shards, peers_.levels.level(in.client, write),
                                      kUndeclaredKeyIsCatchingUp);
+}
+
+/// Returns false, and sets the error, if so many replicas are declared down that the level can't be met.
+inline bool KeyRouter::can_read(const RouteInput& in, const ShardPlan& replicas, Consistency level) {
+    if (__builtin_expect(replicas.all_near, 1)) return true;
+    const Quorum usable = Quorum::of_usable_owners(replicas, level);
+    if (usable.met()) return true;
+    ClusterCounters::add(peers_.cluster.counters.no_replicas);
+    in.error = fmt::format("NOREPLICAS not enough replicas are up to answer the read ({} of {})",
+                           usable.have(), usable.need());
+    return false;
 }
 
 /// Returns false, and sets the error, if this node can't coordinate a write that adds so many bytes.
@@ -496,7 +514,8 @@ Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms t
         (in.spec().flags & kTransactionStep) == 0)
         keys.push_back(lock_table_name(shard, false, peers_.cluster.datacenter));
     // A write needs the other half of the time for its replication.
-    const int64_t timeout_ms = peers_.clock.request_timeout_ms() / (write ? 2 : 1);
+    const int64_t timeout_ms =
+        std::min(peers_.replica_timeout_ms(in.client), peers_.clock.request_timeout_ms() / (write ? 2 : 1));
     JoinOp& op = peers_.ops.add(
         std::make_unique<JoinOp>(peers_, reconciler_, in.client, shard, std::move(keys), terms), timeout_ms);
     in.client.pause = Pause::routing;  // the attempt goes on

@@ -80,6 +80,7 @@ class KeyRouter {
     Copies copies_of_keys(const RouteInput& in);
     bool may_read_here(const RouteInput& in, const ShardPlan& replicas, SlotId slot) const;
     Routed forward_or_redirect(const RouteInput& in, SlotId slot, const ShardPlan& plan, bool write);
+    bool can_read(const RouteInput& in, const ShardPlan& replicas, Consistency level);
     bool can_write(const RouteInput& in, const ShardPlan& replicas, Consistency level, uint64_t bytes);
     Routed read_quorum_first(const RouteInput& in, ShardId shard, JoinTerms terms, bool write);
 

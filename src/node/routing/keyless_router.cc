@@ -203,6 +203,10 @@ Routed KeylessRouter::ask_all_owners(const RouteInput& in) {
     return Routed::elsewhere;
 }
 
+Routed KeylessRouter::hold(const RouteInput& in) {
+    return forwarder_.hold(in.client, read_request(in.args, 0, peers_.cluster.self));
+}
+
 void KeylessRouter::send_share(Share sent) {
     ForwardedRequest attempt = read_request(sent.request.commands.views().front(), 0, sent.request.node);
     attempt.copy_client_fields(sent.request);

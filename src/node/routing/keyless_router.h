@@ -33,6 +33,8 @@ class KeylessRouter {
     Routed route_script(const RouteInput& in);
     /// Sends the command inside TORC.ON to the node that it names, if the client may run it.
     Routed route_to_named_node(const RouteInput& in);
+    /// For a PUBLISH that runs on this node once the earlier commands of its pipeline are answered.
+    Routed hold(const RouteInput& in);
 
   private:
     using Shares = std::map<NodeId, ShardSet>;

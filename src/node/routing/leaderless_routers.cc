@@ -25,7 +25,7 @@ Routed LeaderlessRouters::take(Route route, const RouteInput& in, const CommandF
         if (const Routed routed = await_all_keys(in); routed != Routed::here) return routed;
     switch (route) {
         case Route::here:
-            return Routed::here;
+            return in.client.cluster.must_hold ? keyless_.hold(in) : Routed::here;
         case Route::here_in_order:
             return in.client.replies->empty() ? Routed::here : in.wait_for_replies();
         case Route::coordinator:

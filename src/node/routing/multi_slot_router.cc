@@ -36,7 +36,8 @@ Routed MultiSlotRouter::route_read(const RouteInput& in, const CommandFacts& com
                                !state.attempt.joined && !runs_script(in.spec()) &&
                                !may_wait_for_elements(in.spec()) && !command.sorts_across_slots;
     const auto is_served = [&](SlotId slot) { return may_read_here && read.serves(slot); };
-    if (std::ranges::all_of(command.keys.named, is_served, &KeyFacts::Use::slot)) {
+    if (!state.must_queue_here(false) &&
+        std::ranges::all_of(command.keys.named, is_served, &KeyFacts::Use::slot)) {
         state.command.slots = Slots::read_here;
         return Routed::here;
     }

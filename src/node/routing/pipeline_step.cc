@@ -15,8 +15,7 @@ bool reaches_beyond_its_keys(const CommandSpec& spec) {
 }
 
 uint64_t pipeline_kind_of(const RouteInput& in) {
-    constexpr uint64_t kSubscription = kPubsub | kChangesConnection;
-    if ((in.spec().flags & kSubscription) == kSubscription) return kSubscription;
+    if (changes_subscriptions(in.spec())) return kPubsub | kChangesConnection;
     const uint64_t row = std::hash<const CommandSpec*>()(&in.spec());
     if (runs_lua(in.spec())) return hash64(in.args[1], row);
     return (in.spec().flags & (kRunsQueue | kRunsCommands)) != 0 ? 0 : row;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <ranges>
 #include <utility>
 
 namespace torc {
@@ -20,8 +21,12 @@ bool TouchedKeys::shares_named_key(const TouchedKeys& other) const {
 }
 
 RetryOrder::Place RetryOrder::add(Command command, uint64_t topology) {
-    entries_.push_back({std::move(command), State::in_flight, topology});
-    return first_ + entries_.size() - 1;
+    const Place place = first_ + entries_.size();
+    const bool is_further_part =
+        command.reply != 0 && !entries_.empty() && entries_.back().reply == command.reply;
+    entries_.push_back(
+        {std::move(command), State::in_flight, topology, is_further_part ? entries_.back().command : place});
+    return place;
 }
 
 void RetryOrder::note_sent_again(Place place, uint64_t topology) {
@@ -41,23 +46,20 @@ void RetryOrder::note_ended(Place place, bool is_error) {
 
 RetryOrder::Verdict RetryOrder::judge(Place place, uint64_t topology) const {
     const Entry& own = entries_.at(place - first_);
+    const auto parts = std::ranges::equal_range(entries_, own.command, {}, &Entry::command);
+    for (const Entry& earlier : std::ranges::subrange(entries_.begin(), parts.begin())) {
+        const bool is_astray = earlier.state == State::returned ||
+                               (earlier.state == State::in_flight && earlier.topology != topology);
+        if (is_astray && (own.writes || earlier.writes) && own.keys.may_share_key(earlier.keys))
+            return Verdict::wait;
+    }
     Verdict verdict = Verdict::send;
-    bool is_later = false;
-    for (const Entry& other : entries_) {
-        if (own.is_part && other.is_part) break;
-        is_later |= &other == &own;
-        if (&other == &own || !(own.writes || other.writes)) continue;
-        const bool is_in_flight = other.state == State::in_flight;
-        if (!is_later) {
-            const bool is_astray =
-                other.state == State::returned || (is_in_flight && other.topology != topology);
-            if (is_astray && own.keys.may_share_key(other.keys)) return Verdict::wait;
-        } else if (is_in_flight || other.state == State::may_have_run) {
-            if (!(own.writes ? own.keys.shares_named_key(other.keys) : own.keys.may_share_key(other.keys)))
-                continue;
-            if (!is_in_flight) return Verdict::refuse;
-            verdict = Verdict::wait;
-        }
+    for (const Entry& later : std::ranges::subrange(parts.end(), entries_.end())) {
+        if (later.state != State::in_flight && later.state != State::may_have_run) continue;
+        const bool conflicts = own.writes ? own.keys.shares_named_key(later.keys)
+                                          : later.writes && own.keys.may_share_key(later.keys);
+        if (conflicts && later.state == State::may_have_run) return Verdict::refuse;
+        if (conflicts) verdict = Verdict::wait;
     }
     return verdict;
 }

@@ -51,8 +51,7 @@ class RetryOrder {
     struct Command {
         TouchedKeys keys;
         bool writes = false;
-        /// It is a part of a split command. The router lets no conflicting command follow one.
-        bool is_part = false;
+        uint64_t reply = 0;  // its number in the ReplyQueue, which the parts of a split command share
     };
 
     /// Appends a command, which is in flight by that version of the topology.
@@ -63,7 +62,7 @@ class RetryOrder {
     /// The attempt didn't run, or was a read whose reply is lost.
     void note_returned(Place place) { at(place).state = State::returned; }
     void note_ended(Place place, bool is_error);
-    /// May the command be sent again, by that topology? The time is linear in the commands in flight.
+    /// May the command be sent again, by that topology? The time is linear in the other commands in flight.
     Verdict judge(Place place, uint64_t topology) const;
 
   private:
@@ -71,6 +70,7 @@ class RetryOrder {
     struct Entry : Command {
         State state = State::in_flight;
         uint64_t topology = 0;
+        Place command = 0;  // of its first part
     };
 
     Entry& at(Place place) { return entries_.at(place - first_); }

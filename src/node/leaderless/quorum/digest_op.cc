@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/cluster_errors.h"
 #include "node/local/clients/client_core.h"
 #include "node/peers/peer_layer.h"
 
@@ -12,6 +13,15 @@ namespace {
 
 /// Between one look for somebody to ask and the next, while nobody is asked.
 constexpr int64_t kDigestRetryMs = 30;
+
+ShardId shard_to_guard(const DigestOp::Read& read) {
+    if (read.may_be_passed) return ReadUnderWay::kNoShard;
+    return read.may_see_other_shards ? ReadUnderWay::kAnyShard : read.shard;
+}
+
+bool has_later_write(const ReplyTicket& ticket) {
+    return ticket.client() != nullptr && ticket.client()->cluster.last_write_reply > ticket.number();
+}
 
 }  // namespace
 
@@ -25,22 +35,21 @@ ReadUnderWay::~ReadUnderWay() {
 }
 
 void ReadUnderWay::begin(ClientCore* client, ShardId shard) {
-    if (client != nullptr) client->cluster.reads.push_back(shard);
+    if (client != nullptr && shard != kNoShard) client->cluster.reads.push_back(shard);
 }
 
 void ReadUnderWay::end(ClientCore* client, ShardId shard) {
-    if (client == nullptr) return;
+    if (client == nullptr || shard == kNoShard) return;
     auto& reads = client->cluster.reads;
     if (const auto at = std::ranges::find(reads, shard); at != reads.end()) reads.erase(at);
     if (client->pause == Pause::replies && reads.empty()) client->handle->wake();
 }
 
-DigestOp::DigestOp(PeerLayer& peers, Read read, const std::shared_ptr<ReplyQueue>& replies,
-                   uint64_t reply)
+DigestOp::DigestOp(PeerLayer& peers, Read read, const std::shared_ptr<ReplyQueue>& replies, uint64_t reply)
     : peers_(peers),
       read_(std::move(read)),
       ticket_(replies, reply),
-      under_way_(replies, read_.may_see_other_shards ? ReadUnderWay::kAnyShard : read_.shard),
+      under_way_(replies, shard_to_guard(read_)),
       asked_ms_(read_.begun_ns / 1'000'000) {
     count_by_present_ring();
 }
@@ -187,9 +196,13 @@ void DigestOp::run_again() {
     again.settings.first_read = first;
     again.settings.trace.flags = kTraced;  // its first run was counted
     again.settings.read_level = static_cast<uint8_t>(read_.level);
-    again.sink = [ticket = ticket_, first, read = std::move(under_way_)](std::string_view reply) {
+    again.sink = [ticket = ticket_, first, may_be_passed = read_.may_be_passed,
+                  read = std::move(under_way_)](std::string_view reply) {
         if (first->was_current)
             ticket.complete();
+        else if (may_be_passed && has_later_write(ticket))
+            ticket.fail(not_applied_error(kTryAgain,
+                                          "this node had missed a write, and a later command may have run"));
         else
             ticket.complete(reply);
     };

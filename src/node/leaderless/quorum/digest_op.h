@@ -1,6 +1,7 @@
 // A read that has run here and waits for R - 1 other replicas to say that they have the same (their digest
 // over the command's keys is ours). One that has something else makes the command run again, after a join.
 // If this node lacked nothing, the first reply stands, because it is no newer than the replies behind it.
+// Otherwise the second reply counts, or TRYAGAIN if a later write of the connection has passed the read.
 // Replicas that hold a read lease are always asked, so that their own reads show nothing older afterwards.
 #pragma once
 
@@ -24,6 +25,8 @@ class ReadUnderWay {
   public:
     /// In place of the shard, for a read that may see keys of several. All writes wait for it.
     static constexpr ShardId kAnyShard = kShards;
+    /// In place of the shard, for a read that no write waits for.
+    static constexpr ShardId kNoShard = kShards + 1;
 
     ReadUnderWay(std::shared_ptr<ReplyQueue> replies, ShardId shard);
     ReadUnderWay(ReadUnderWay&&) noexcept = default;
@@ -49,6 +52,7 @@ class DigestOp final : public BusOp {
         bool sloppy = false;  // as in ConsistencyLevels
         bool resp3 = false;
         bool may_see_other_shards = false;
+        bool may_be_passed = false;        // by the connection's later writes
         bool skipped_coordinator = false;  // as in FirstRead
         bool followed_repair = false;      // as in FirstRead
         bool has_other_replicas = false;  // some keys have, so it must run again to be split by slot

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/leaderless/quorum/digest_op.h"
 #include "node/leaderless/quorum/due_replies.h"
 #include "node/local/clients/client_core.h"
 #include "node/peers/peer_layer.h"
@@ -59,9 +58,9 @@ bool ReadGroup::takes(const ShardPlan& plan, Consistency level) const {
 }
 
 void ReadGroup::add(ClientCore& client, ShardId shard, Args args, std::string_view key, uint64_t digest,
-                    uint64_t reply) {
+                    uint64_t reply, bool may_be_passed) {
     if (clients_.empty() || clients_.back() != client.replies) clients_.push_back(client.replies);
-    ReadUnderWay::begin(&client, shard);
+    deadline_ms = std::min(deadline_ms, born_ns_ / 1'000'000 + peers_.replica_timeout_ms(client));
     peers_.hedging.begun();
     Read read;
     read.reply = reply;
@@ -71,6 +70,8 @@ void ReadGroup::add(ClientCore& client, ShardId shard, Args args, std::string_vi
     read.shard = shard;
     read.client = static_cast<uint8_t>(clients_.size() - 1);
     read.resp3 = client.reply.protocol() == 3;
+    read.may_be_passed = may_be_passed;
+    ReadUnderWay::begin(&client, read.shard_to_guard());
     commands_.add(args);
     append_message(messages_, ReadMessage{number + reads_.size(), false, {key}, digest});
     read.key = static_cast<uint32_t>(messages_.size() - sizeof digest - key.size());
@@ -102,6 +103,7 @@ void ReadGroup::go_alone(Read& read, What what) {
     own.shard = read.shard;
     own.level = quorum_.level();
     own.resp3 = read.resp3;
+    own.may_be_passed = read.may_be_passed;
     own.keys.push_back(messages_.substr(read.key, read.key_size));
     own.digest = read.digest;
     own.merges = read.merges;
@@ -110,7 +112,7 @@ void ReadGroup::go_alone(Read& read, What what) {
     own.begun_ns = born_ns_;
     const std::shared_ptr<ReplyQueue>& replies = clients_[read.client];
     auto op = std::make_unique<DigestOp>(peers_, std::move(own), replies, read.reply);
-    ReadUnderWay::end(replies->client(), read.shard);  // the operation has its own
+    ReadUnderWay::end(replies->client(), read.shard_to_guard());  // the operation has its own
     DigestOp& alone =
         peers_.ops.add(std::move(op), std::max<int64_t>(deadline_ms - peers_.clock.now_ms(), 1));
     alone.go_on(sent);
@@ -138,7 +140,7 @@ bool ReadGroup::on_ack(NodeId from, const AckMessage& ack) {
         ++answered;
         if (read.heard != all()) continue;
         ReplyQueue& replies = *clients_[read.client];
-        ReadUnderWay::end(replies.client(), read.shard);
+        ReadUnderWay::end(replies.client(), read.shard_to_guard());
         due.add(replies, read.reply);
     }
     due.complete();

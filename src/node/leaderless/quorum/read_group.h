@@ -19,6 +19,7 @@
 #include "bus/op_table.h"
 #include "bus/packed_commands.h"
 #include "commands/args.h"
+#include "node/leaderless/quorum/digest_op.h"
 #include "node/leaderless/quorum/read_quorum.h"
 #include "node/local/clients/reply_queue.h"
 
@@ -41,7 +42,7 @@ class ReadGroup final : public BusOp {
     bool takes(const ShardPlan& plan, Consistency level) const;
     /// The next read, of one key. `reply`: its place in the client's queue, where it is already.
     void add(ClientCore& client, ShardId shard, Args args, std::string_view key, uint64_t digest,
-             uint64_t reply);
+             uint64_t reply, bool may_be_passed);
     /// Hands all of it to the links; nothing is added any more. True when it's over.
     bool send();
 
@@ -67,6 +68,9 @@ class ReadGroup final : public BusOp {
         uint8_t client = 0;  // in clients_
         uint8_t heard = 0;   // a bit for each of targets_: nothing more is to come from it
         bool resp3 = false;
+        bool may_be_passed = false;  // as in DigestOp::Read
+
+        ShardId shard_to_guard() const { return may_be_passed ? ReadUnderWay::kNoShard : shard; }
     };
 
     bool holds_lease(const Replica& replica) const;

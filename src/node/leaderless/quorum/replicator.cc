@@ -14,6 +14,7 @@
 #include "node/leaderless/quorum/read_quorum.h"
 #include "node/leaderless/quorum/write_group.h"
 #include "node/local/clients/cluster_client.h"
+#include "node/local/clients/key_waits.h"
 #include "repl/cell/cell_delta.h"
 #include "repl/cell/cell_trim.h"
 #include "repl/cell/unseen_writes.h"
@@ -296,13 +297,18 @@ void Replicator::compare_digests(ClientCore& client, const CommandSpec& spec, Ar
     for (const KeyRef& key : unleased_) digests_.push_back(cell_digest(peers_.local.cells().cell(key.bytes)));
     const uint64_t digest = combined_digest(digests_);
     const bool may_batch = keys.size() == 1 && !runs_script(spec) && !client.cluster.attempt.joined;
+    // A trusted coordinator lacks no write, so its first reply stands unless it is replaced meanwhile.
+    const bool may_be_passed = may_batch && !may_wait_for_elements(spec) &&
+                               peers_.own_copy.is_trusted(shard) &&
+                               !peers_.plans.ring().state().has_several_datacenters();
     if (ReadGroup* const batch = may_batch ? batches_.for_read(keys.front(), args, level) : nullptr)
-        return batch->add(client, shard, args, keys.front().bytes, digest, held_reply);
+        return batch->add(client, shard, args, keys.front().bytes, digest, held_reply, may_be_passed);
     DigestOp::Read read;
     read.shard = shard;
     read.level = level;
     read.sloppy = peers_.levels.sloppy(client);
     read.resp3 = client.reply.protocol() == 3;
+    read.may_be_passed = may_be_passed;
     read.may_see_other_shards = runs_script(spec);
     for (const KeyRef& key : keys) read.may_see_other_shards |= key.shard() != shard;
     const RingTable& ring = peers_.plans.ring();
@@ -319,7 +325,7 @@ void Replicator::compare_digests(ClientCore& client, const CommandSpec& spec, Ar
     read.begun_ns = peers_.clock.now_ns();
     DigestOp& op =
         peers_.ops.add(std::make_unique<DigestOp>(peers_, std::move(read), client.replies, held_reply),
-                       peers_.clock.request_timeout_ms());
+                       peers_.replica_timeout_ms(client));
     if (op.start()) peers_.ops.remove(op.number);
 }
 

@@ -1,6 +1,7 @@
 // The part of a worker that a connection needs for its output. WorkerCore derives from it.
 //
-// Thread rule: `now_ms` and `dirty` belong to the worker's thread. The references may be used from any.
+// Thread rule: `now_ms`, `dirty` and `load` belong to the worker's thread. The references may be used from
+// any.
 #pragma once
 
 #include <cstdint>
@@ -37,6 +38,8 @@ struct ClientThread {
 
     int64_t now_ms = 0;                   // as of the start of this loop iteration
     std::vector<ClientCore*> dirty = {};  // have output, or changed what they wait for
+
+    size_t load = 0;  // the sum of its connections' ReplyQueue::load()
 
     SubscriptionObserver* subscriptions = nullptr;  // null on a single server
 };

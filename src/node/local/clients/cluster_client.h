@@ -97,6 +97,7 @@ struct CommandSender {
 };
 
 class CrossShardCommand;
+class HoldQueue;
 struct LinearizableClient;
 struct WatchedKeys;
 
@@ -138,8 +139,10 @@ struct ClusterClient {
         bool is_set() const { return term.node != 0; }
     } entry;
     std::optional<RequestPolicy> policy;  // of its keys; nothing while no prefix has one
+    bool must_hold = false;               // it joins the HoldQueue
     void begin_routing() {
         entry.term.node = 0;
+        must_hold = false;
         policy.reset();
     }
 
@@ -169,6 +172,7 @@ struct ClusterClient {
         bool needs_majority = false;   // it must read a majority first, given its key's state
         bool finds_no_element = false;  // a blocking pop that has tried to run directly on its leader
         bool has_watched_versions = false;  // a WATCH has added its keys to Watch::keys
+        bool has_awaited_messages = false;  // it has waited for the node's HeldMessages
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read
         /// A read of several slots on a sharded ring. After damage it runs in parts, which repair their keys.
         enum class Slots : uint8_t { undecided, read_here, damaged_here } slots = Slots::undecided;
@@ -188,21 +192,25 @@ struct ClusterClient {
 
     // ---- the connection: its commands take effect in their order, wherever they run
     PipelineOrder pipeline;
+    std::shared_ptr<HoldQueue> held;  // null while no command is held
+    uint64_t last_write_reply =
+        0;  // in the ReplyQueue: of the latest write that was routed behind other commands
     Publisher last_publisher = Publisher::none;
     int64_t may_reserve_until_ms = 0;  // monotonic: its last push may have reserved keys until then (key_waits.h)
     int64_t forwards_reads_until_ms = 0;  // monotonic: it has pipelined a command behind a read of this replica
     uint32_t forwards = 0;          // under way
-    size_t forwarded_bytes = 0;     // of those that went out one by one, as an executor counts them
+    uint32_t forwards_to_self = 0;  // those among them that the LocalRunner runs in order
+    size_t forwarded_bytes = 0;     // of all that are held or under way, as an executor counts them
     uint64_t forwards_version = 0;  // of the topology they were sent by
     bool forwards_write = false;    // one of them changes something
     bool forwards_resendable = false;  // one of them is sent again if its coordinator fails
-    /// One of them isn't on the way that the next command for its keys would take behind it: a part of a
-    /// command of many slots, one that is tried again, one that came home.
+    /// One of them isn't on the path that the next command for its keys would take. For example, it is being
+    /// sent again, or is a part of a flush.
     bool forwards_astray = false;
     bool waits_elsewhere = false;  // a command that may wait for elements there: what follows comes after it
     std::set<uint64_t> retries;  // those to be tried again, by ForwardedRequest::order: the first goes first
     uint64_t next_order = 1;
-    std::vector<ShardId> reads;         // whose replies wait for other replicas' digests
+    std::vector<ShardId> reads;         // that wait for digests, and that writes must not pass
     std::shared_ptr<WriteAcks> writes;  // of the last write, as far as it ran here; null: it didn't
     std::vector<NodeId> wrote_at;       // where else the last write ran
     std::vector<NodeId> sessions_at;    // nodes that run commands for this connection
@@ -216,12 +224,19 @@ struct ClusterClient {
         std::shared_ptr<WatchedKeys> keys;  // on a ring with cross-shard transactions
     } watch;
 
+    void forget_writes() {
+        writes = nullptr;
+        wrote_at.clear();
+    }
     /// May a command run, or be sent, before every forward has been answered? It would overtake none.
     bool may_follow(bool write, uint64_t topology) const {
         if (forwards == 0) return true;
         return forwards_version == topology && !(forwards_astray && (write || forwards_write));
     }
+    /// True if a command would overtake those of `forwards_to_self` by running at once.
+    bool must_queue_here(bool write) const { return forwards_to_self != 0 && (write || forwards_write); }
     void begin_forward(bool write, uint64_t topology) {
+        forwards_astray |= forwards != 0 && forwards_version != topology;
         ++forwards;
         forwards_version = topology;
         forwards_write |= write;

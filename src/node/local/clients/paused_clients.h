@@ -31,10 +31,11 @@ enum class PauseReason : uint8_t {
     waiter,       // a key is reserved for a blocked client that has been called
     key_lock,     // a cross-shard transaction has locked a key
     backing,      // too few replicas back this node, or it is fetching from them
+    message,      // a change of subscriptions follows the messages that pipelines hold back
 };
 inline constexpr auto kPauseReasonNames =
     std::to_array<std::string_view>({"handover", "coordinator", "catch_up", "replica", "leader", "ring",
-                                     "disk", "flush", "waiter", "key_lock", "backing"});
+                                     "disk", "flush", "waiter", "key_lock", "backing", "message"});
 
 /// A command's first pause for one reason, by the list's own clock.
 struct PauseTime {

@@ -41,22 +41,26 @@ class PipelineOrder {
     /// For a command that finds no other in flight.
     void begin(const PipelineStep& step) { in_flight_ = step; }
 
-    /// Returns false, and changes nothing, if the commands in flight must be answered first.
-    bool try_add(const PipelineStep& step) {
-        const bool has_same_path = step.path && step.path == in_flight_.path;
+    /// False if the commands in flight must be answered first.
+    bool admits(const PipelineStep& step) const {
+        return has_same_path(step) || has_same_kind(step) ||
+               (!step.follows_earlier && !in_flight_.precedes_later);
+    }
+    void add(const PipelineStep& step) {
         // An EXPIRE or LTRIM after each push belongs to the load.
         const bool has_same_key = step.key_hash != 0 && step.key_hash == in_flight_.key_hash;
-        const bool has_same_kind = step.kind != 0 && step.kind == in_flight_.kind;
-        if (!has_same_path && !has_same_kind && (step.follows_earlier || in_flight_.precedes_later))
-            return false;
-        if (!has_same_path) in_flight_.path.reset();
-        if (!has_same_kind && !has_same_key) in_flight_.kind = 0;
+        if (!has_same_path(step)) in_flight_.path.reset();
+        if (!has_same_kind(step) && !has_same_key) in_flight_.kind = 0;
         in_flight_.precedes_later |= step.precedes_later;
         in_flight_.key_hash = step.key_hash;
-        return true;
     }
 
   private:
+    bool has_same_path(const PipelineStep& step) const { return step.path && step.path == in_flight_.path; }
+    bool has_same_kind(const PipelineStep& step) const {
+        return step.kind != 0 && step.kind == in_flight_.kind;
+    }
+
     PipelineStep in_flight_;  // the path and the kind that they all share, and the key of the last
 };
 

@@ -20,6 +20,7 @@ inline ReplyQueue::Slot& ReplyQueue::push(size_t bytes, Lsn seen, Lsn own) {
     Slot& slot = slot_of(first_ + size_++);
     slot.seen = seen;
     slot.own = own;
+    slot.sent_to = 0;
     bytes_ += bytes;
     return slot;
 }
@@ -30,6 +31,9 @@ uint64_t ReplyQueue::push_pending(std::string_view bytes, Lsn seen, Lsn own, boo
     slot.ready = false;
     slot.muted = muted;
     slot.replies = 1;
+    slot.load = std::exchange(next_load_, 0);
+    load_ += slot.load;
+    client_->thread.load += slot.load;
     return next_number() - 1;
 }
 
@@ -47,12 +51,19 @@ inline ReplyQueue::Slot* ReplyQueue::at(uint64_t number) {
     return slot.ready ? nullptr : &slot;
 }
 
+inline void ReplyQueue::set_ready(Slot& slot, uint64_t number) {
+    slot.ready = true;
+    load_ -= slot.load;
+    client_->thread.load -= slot.load;
+    if (__builtin_expect(number == awaited_, 0)) client_->handle->wake();
+}
+
 void ReplyQueue::complete(uint64_t number, uint32_t count) {
     bool any = false;
     for (const uint64_t end = number + count; number != end; ++number) {
         Slot* const slot = at(number);
         if (slot == nullptr) continue;
-        slot->ready = true;
+        set_ready(*slot, number);
         any = true;
     }
     if (any) drain();
@@ -63,7 +74,7 @@ void ReplyQueue::complete(uint64_t number, std::string_view bytes) {
         bytes_ += bytes.size() - slot->bytes.size();
         slot->bytes.clear();
         slot->bytes.append(bytes);
-        slot->ready = true;
+        set_ready(*slot, number);
         client_->check_unsent();  // thousands of forwarded commands may each bring a large reply
         drain();
     }
@@ -78,6 +89,7 @@ bool ReplyQueue::attach(uint64_t number, std::unique_ptr<ForwardedCommand> comma
 void ReplyQueue::detach() {
     for (Slot& slot : ring_)
         if (slot.command != nullptr) account_abandoned(*client_, *std::exchange(slot.command, nullptr));
+    client_->thread.load -= std::exchange(load_, 0);
     client_ = nullptr;
 }
 
@@ -93,17 +105,26 @@ void ReplyQueue::logged_from(uint64_t number, Lsn lsn) {
 
 void ReplyQueue::release(uint64_t number) {
     std::erase(held_, number);
-    if (client_ != nullptr) drain();
+    if (client_ == nullptr) return;
+    if (number == awaited_) client_->handle->wake();
+    drain();
 }
 
-inline bool ReplyQueue::first_may_leave() {
-    return size_ != 0 && slot_of(first_).ready && (held_.empty() || std::ranges::find(held_, first_) == held_.end());
+inline bool ReplyQueue::may_leave(uint64_t number) const {
+    return number < next_number() && slot_of(number).ready &&
+           (held_.empty() || std::ranges::find(held_, number) == held_.end());
+}
+
+uint64_t ReplyQueue::first_unanswered(uint64_t from, uint64_t end, NodeId except) const {
+    for (uint64_t number = std::max(from, first_); number < end; ++number)
+        if (!may_leave(number) && (except == 0 || slot_of(number).sent_to != except)) return number;
+    return end;
 }
 
 void ReplyQueue::drain() {
     constexpr size_t kKeptSlots = 64;
-    if (!first_may_leave()) return;
-    while (first_may_leave()) {
+    if (!may_leave(first_)) return;
+    while (may_leave(first_)) {
         Slot& slot = slot_of(first_);
         if (slot.command != nullptr) account_reply(*client_, *std::exchange(slot.command, nullptr), slot.bytes);
         if (__builtin_expect(diverted_ != nullptr, 0)) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "cluster/wire/node_id.h"
 #include "node/local/clients/forwarded_command.h"
 
 namespace torc {
@@ -42,6 +43,19 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     bool is_first(uint64_t number) const { return number == first_ && !empty(); }
     /// Of the next one that is pushed.
     uint64_t next_number() const { return first_ + size_; }
+
+    /// The command that is being routed weighs so many bytes, for as long as its reply is pending.
+    void expect_load(size_t bytes) { next_load_ = bytes; }
+    /// The weight of the commands whose replies are pending.
+    size_t load() const { return load_; }
+    /// Records the node that the command of a pending reply was forwarded to.
+    void note_sent_to(uint64_t number, NodeId node) { slot_of(number).sent_to = node; }
+    /// The first reply from `from` on and before `end` that is still to come, or `end`. It skips the commands
+    /// that were sent to `except`, unless that is 0.
+    uint64_t first_unanswered(uint64_t from, uint64_t end, NodeId except) const;
+    /// Wakes the connection when that reply has come.
+    void wake_at(uint64_t number) { awaited_ = number; }
+
     /// Those from this one on were pushed before their changes had an LSN (shared_frame.h).
     void logged_from(uint64_t number, Lsn lsn);
     /// The next reply that leaves the queue goes to `to` instead of the output. Null cancels that.
@@ -60,14 +74,18 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
         bool muted = false;
         uint32_t replies = 1;
         Lsn seen = 0, own = 0;
+        size_t load = 0;     // while it is pending
+        NodeId sent_to = 0;  // 0: the command has run here, is split, or hasn't been sent
         std::string bytes;
         std::unique_ptr<ForwardedCommand> command;
     };
     Slot& slot_of(uint64_t number) { return ring_[number & (ring_.size() - 1)]; }
+    const Slot& slot_of(uint64_t number) const { return ring_[number & (ring_.size() - 1)]; }
     Slot& push(size_t bytes, Lsn seen, Lsn own);
     void grow();
     Slot* at(uint64_t number);
-    bool first_may_leave();
+    void set_ready(Slot& slot, uint64_t number);
+    bool may_leave(uint64_t number) const;
     void drain();
 
     ClientCore* client_;
@@ -77,6 +95,8 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     size_t size_ = 0;         // slots in use
     size_t bytes_ = 0;    // in them
     uint64_t first_ = 1;  // number of the first one; 0 is none
+    size_t load_ = 0, next_load_ = 0;
+    uint64_t awaited_ = 0;
 };
 
 class ReplyTicket {
@@ -90,6 +110,7 @@ class ReplyTicket {
     void release() const { queue_->release(number_); }
     /// `text` without the leading '-'.
     void fail(std::string_view text) const;
+    uint64_t number() const { return number_; }
     /// Null when the connection is gone.
     ClientCore* client() const { return queue_ == nullptr ? nullptr : queue_->client(); }
 

@@ -107,6 +107,8 @@ class ClusterHooks {
     /// Holds the reply that begins at `mark` until the peers know of the subscriptions that its command has
     /// changed. ran() does that too.
     virtual void confirm_subscriptions(ClientCore& client, size_t mark) = 0;
+    /// Sends those of the connection's held commands whose turn has come (node/routing/hold_queue.h).
+    virtual void release_held(ClientCore& client) = 0;
     /// Ends the connection's WATCH, also on another node.
     virtual void end_watch(ClientCore& client) = 0;
     /// Ends what this and other nodes keep for a connection that closes.

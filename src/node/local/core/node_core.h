@@ -29,6 +29,7 @@
 #include "node/local/psync/follow_board.h"
 #include "node/local/psync/follower_table.h"
 #include "node/local/pubsub/channel_table.h"
+#include "node/local/pubsub/held_messages.h"
 #include "node/local/pubsub/monitors.h"
 #include "node/local/pubsub/notifier.h"
 #include "node/local/pubsub/tracking_table.h"
@@ -73,6 +74,7 @@ struct NodeCore {
     ChannelTable channels{clients};
     std::atomic<unsigned> news_wishes{0};  // KeyNews::Wish
     UserTable users;
+    HeldMessages held_messages;
     TrackingTable tracking{clients, users, news_wishes};
     Notifier notifier{channels, tracking, news_wishes};
     FollowBoard follow{environment.clock};

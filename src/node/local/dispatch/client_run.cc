@@ -270,6 +270,7 @@ void ClientCore::resume() {
     if (pause == Pause::closing && state->closed_for != Excess::none) return port.close(true);
     if (pause == Pause::closing || pause == Pause::script) return;
     set_dirty();
+    if (cluster.held != nullptr) worker.coordinator->release_held(*this);
     has_deferred_pushes = defers_pushes();
     std::string pushed = has_deferred_pushes ? std::string() : inbox->take();
     if (listens_without_leave()) return start_closing(true);

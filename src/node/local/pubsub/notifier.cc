@@ -40,6 +40,10 @@ void send_subkey_events(uint64_t kinds, const KeyEvent& event, const Notifier::S
         send(fmt::format("__subkeyspaceevent@{}__:{}|{}", db, event.name, event.key), list);
 }
 
+uint64_t channel_bits() {
+    return kind_bit('K') | kind_bit('E') | subkey_channel_bits();
+}
+
 }  // namespace
 
 void name_events(const CommandSpec& spec, Args args, int64_t now_ms, KeyNews& news) {
@@ -61,9 +65,8 @@ void Notifier::choose(std::string_view letters) {
         else if (kEventLetters.contains(letter))
             kinds |= kind_bit(letter);
     }
-    const uint64_t channels = kind_bit('K') | kind_bit('E') | subkey_channel_bits();
-    const bool goes_somewhere = (kinds & channels) != 0;
-    const bool names_events = (kinds & ~channels) != 0;
+    const bool goes_somewhere = (kinds & channel_bits()) != 0;
+    const bool names_events = (kinds & ~channel_bits()) != 0;
     const std::lock_guard guard(mutex_);
     kinds_.store(goes_somewhere && names_events ? kinds : 0);
     update_interests();
@@ -73,6 +76,7 @@ void Notifier::update_interests() {
     uint64_t all = kinds();
     for (const auto& [peer, subscription] : subscriptions_) all |= subscription.kinds;
     has_subscriptions_.store(!subscriptions_.empty());
+    reports_commands_.store((all & ~(channel_bits() | kind_bit('x') | kind_bit('e'))) != 0);
     unsigned wanted = 0;
     if (all != 0) wanted |= KeyNews::kEvents;
     if ((all & kind_bit('m')) != 0) wanted |= KeyNews::kMisses;

@@ -48,6 +48,8 @@ class Notifier {
     // ---- for other nodes (node/peers/event_relay.h)
     /// The chosen letters as bits; 0 if they publish nothing.
     uint64_t kinds() const { return kinds_.load(std::memory_order_relaxed); }
+    /// True if this node or a peer wants other events than those of expiry and eviction.
+    bool reports_commands() const { return reports_commands_.load(std::memory_order_relaxed); }
     using Send = std::function<void(std::string_view channel, std::string_view message)>;
     /// Calls `send` for each channel on which these kinds publish the event.
     static void for_each_channel(uint64_t kinds, const KeyEvent& event, const Send& send);
@@ -69,7 +71,7 @@ class Notifier {
     TrackingTable& tracking_;
     std::atomic<unsigned>& interests_;
     std::atomic<uint64_t> kinds_{0};  // a bit for each letter
-    std::atomic<bool> has_subscriptions_{false};
+    std::atomic<bool> has_subscriptions_{false}, reports_commands_{false};
     mutable std::mutex mutex_;  // guards subscriptions_, and changes to interests_
     std::map<NodeId, Subscription> subscriptions_;
 };
