@@ -329,6 +329,7 @@ set(bench_cluster ${python} ${CMAKE_SOURCE_DIR}/bench/cluster --smoke --torc ${s
 torc_test(FULL NAME process.bench_cluster_cost LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections cpu,rebalance,memory,lasting)
 torc_test(FULL NAME process.bench_linearizable LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections linearizable)
 torc_test(FULL NAME process.bench_cluster_faults LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections detection,failover,repair,start,queue --queues list,stream)
+torc_test(FULL NAME process.bench_cluster_network LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections round-trips,latency,burst --rings three)
 torc_test(FULL NAME process.bench_workloads LABELS process TIMEOUT 300 COMMAND ${CMAKE_SOURCE_DIR}/bench/workloads ${server} redis-server --nodes 3 --turns 1 --scale 0.02)
 torc_test(FULL NAME process.bench_cores LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/cores ${server} --sections scripts --operations 1000)
 torc_test(FULL NAME process.bench_steady LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/steady queue --torc ${server} --seconds 6)
