@@ -1,7 +1,8 @@
 """What a delay between the nodes costs a client that is next to its node.
 
 `round_trips` divides the time of a pipeline of 100 commands by the round trip between nodes. Each node in turn is the
-client's, and the line has the worst node's median. Every pipeline has keys of its own.
+client's, and the line has the worst node's median. The rate limiters recur, because a read lease would serve the reads
+of keys that nobody has written lately. All other keys are new.
 
 `latency` compares one connection's latency with that of a primary whose two replicas are as far away. The primary
 answers before its replicas have the write, unless the client sends WAIT, so each line has both anchors. Torc's figures
@@ -45,7 +46,8 @@ PIPELINES: dict[str, tuple[Unit, dict[int, int]]] = {
     "HSET, then ZADD to one index": (lambda n: [("HSET", f"object:{n}", "field", VALUE), ("ZADD", "index", n, n)],
                                      {3: 4, 5: 6}),
     "SET, then PUBLISH": (lambda n: [("SET", f"key:{n}", VALUE), ("PUBLISH", "news", n)], {3: 4, 5: 6}),
-    "GET, INCR, EXPIRE and TTL of a limiter": (rate_limiter, {3: 4, 5: 45}),
+    "GET, INCR, EXPIRE and TTL of 25 limiters": (lambda n: rate_limiter(n % 25), {3: 4, 5: 45}),
+    "GET, INCR, EXPIRE and TTL of one limiter": (lambda _: rate_limiter(0), {3: 4, 5: 45}),
     "MSET of two keys": (lambda n: [("MSET", f"left:{n}", VALUE, f"right:{n}", VALUE)], {3: 4, 5: 6}),
     "DEL of two keys": (lambda n: [("DEL", f"left:{n}", f"right:{n}")], {3: 4, 5: 6}),
 }
@@ -89,6 +91,8 @@ def round_trips(options: argparse.Namespace, report: Report) -> None:
         ring = RINGS[name]
         with default_ring(options.torc, name, delay) as cluster:
             for what, (unit, bars) in PIPELINES.items():
+                if options.pipelines not in what:
+                    continue
                 trips = [median_pipeline_seconds(node, unit, options.turns) / trip for node in cluster.nodes]
                 bar = None if ring.is_linearizable else bars[ring.nodes]
                 # The fraction of a round trip is the time that the nodes compute.
