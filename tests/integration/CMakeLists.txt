@@ -124,6 +124,7 @@ torc_test(NAME process.durable_admin LABELS process TIMEOUT 180 COMMAND ${python
 torc_test(NAME process.cluster_shared LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/cluster_shared_test.py ${server})
 torc_test(FULL NAME process.cluster_histories LABELS process TIMEOUT 600 COMMAND ${python} ${here}/cluster/histories_test.py ${server})
 torc_test(FULL NAME process.hash_tags LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/hash_tags_test.py ${server})
+torc_test(NAME process.pipelines LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/pipelines_test.py ${server})
 torc_test(FULL NAME process.cluster_memory LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/cluster_memory_test.py ${server})
 set(two_ports_test ${python} ${here}/clients/two_ports_test.py ${server} ${tool})
 torc_test(NAME process.two_ports LABELS process TIMEOUT 240 COMMAND ${two_ports_test} -k sharded -k tls)

@@ -423,14 +423,15 @@ TEST_F(Errands, WhatFollowsASpreadWriteSeesIt) {
     const std::string mine = key_with_owners({self}, "m");
     client_->send_only("MSET " + key_ + " 1 " + mine + " 1\r\nGET " + mine + "\r\nINCR " + key_ + "\r\n");
     settle();
-    const Sent mset = forward_to(kB);
-    EXPECT_EQ(decode_forward(mset.body)->commands.front().front(), "MSET");
-    reply(kB, mset.op(), "+OK\r\n");
-    reply(kB, forward_to(kB).op(), ":2\r\n");
+    const std::vector<Sent> sent = sent_to(kB, BusKind::forward);
+    ASSERT_THAT(sent, SizeIs(2));
+    EXPECT_EQ(decode_forward(sent[0].body)->commands.front().front(), "MSET");
+    reply(kB, sent[0].op(), "+OK\r\n");
+    reply(kB, sent[1].op(), ":2\r\n");
     EXPECT_EQ(client_->take(), "+OK\r\n$1\r\n1\r\n:2\r\n");
 }
 
-TEST_F(Errands, SpreadReadsWaitForNoOtherReadAndWritesForThem) {
+TEST_F(Errands, ThePartsOfAReadTakeThePathsOfTheirKeys) {
     begin();
     ASSERT_TRUE(config->set({{"read-consistency", "one"}}));
     key_ = foreign_key(kB);
@@ -439,12 +440,9 @@ TEST_F(Errands, SpreadReadsWaitForNoOtherReadAndWritesForThem) {
     client_->send_only(mget + mget + "SET " + key_ + " v\r\n");
     settle();
     const std::vector<Sent> b = sent_to(kB, BusKind::forward), at_c = sent_to(kC, BusKind::forward);
-    ASSERT_THAT(b, SizeIs(2));
-    ASSERT_THAT(at_c, SizeIs(2));
-    for (const Sent& sent : b) reply(kB, sent.op(), "*1\r\n$-1\r\n");
-    EXPECT_THAT(sent_to(kB), IsEmpty());
-    for (const Sent& sent : at_c) reply(kC, sent.op(), "*1\r\n$-1\r\n");
-    EXPECT_EQ(decode_forward(forward_to(kB).body)->commands.front().front(), "SET");
+    ASSERT_THAT(b, SizeIs(3));
+    EXPECT_THAT(at_c, SizeIs(2));
+    EXPECT_EQ(decode_forward(b.back().body)->commands.front().front(), "SET");
 }
 
 TEST(IsResendable, OnlyReads) {

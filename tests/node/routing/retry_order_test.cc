@@ -68,6 +68,18 @@ TEST_F(Retries, NoneOvertakesAnEarlierCommandThatTookAnotherWay) {
     EXPECT_EQ(order_.judge(get, kTopology), Verdict::send);
 }
 
+TEST_F(Retries, ThePartsOfOneCommandWaitOnlyForOtherCommands) {
+    const auto part = [this](uint64_t reply) {
+        TouchedKeys keys;
+        keys.add_any();
+        return order_.add({.keys = keys, .writes = true, .reply = reply}, kTopology);
+    };
+    const auto first = part(1), second = part(1), next = part(2);
+    for (const auto place : {first, second, next}) order_.note_returned(place);
+    EXPECT_EQ(order_.judge(second, kTopology), Verdict::send);
+    EXPECT_EQ(order_.judge(next, kTopology), Verdict::wait);
+}
+
 TEST(TouchedKeys, TooManyCountAsAnyKey) {
     TouchedKeys many, other;
     other.add("other");

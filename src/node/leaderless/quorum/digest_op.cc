@@ -15,7 +15,7 @@ namespace {
 constexpr int64_t kDigestRetryMs = 30;
 
 ShardId shard_to_guard(const DigestOp::Read& read) {
-    if (read.may_be_passed) return ReadUnderWay::kNoShard;
+    if (read.other_writes) return ReadUnderWay::kNoShard;
     return read.may_see_other_shards ? ReadUnderWay::kAnyShard : read.shard;
 }
 
@@ -186,6 +186,7 @@ void DigestOp::run_again() {
     answered_ = true;
     auto first = std::make_shared<FirstRead>();
     first->merges = read_.merges;
+    first->other_writes = read_.other_writes;
     first->skipped_coordinator = read_.skipped_coordinator;
     first->followed_repair = read_.followed_repair;
     LocalRunner::Task again;
@@ -196,11 +197,10 @@ void DigestOp::run_again() {
     again.settings.first_read = first;
     again.settings.trace.flags = kTraced;  // its first run was counted
     again.settings.read_level = static_cast<uint8_t>(read_.level);
-    again.sink = [ticket = ticket_, first, may_be_passed = read_.may_be_passed,
-                  read = std::move(under_way_)](std::string_view reply) {
+    again.sink = [ticket = ticket_, first, read = std::move(under_way_)](std::string_view reply) {
         if (first->was_current)
             ticket.complete();
-        else if (may_be_passed && has_later_write(ticket))
+        else if (first->other_writes && has_later_write(ticket))
             ticket.fail(not_applied_error(kTryAgain,
                                           "this node had missed a write, and a later command may have run"));
         else

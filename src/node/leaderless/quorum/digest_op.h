@@ -8,6 +8,7 @@
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -52,13 +53,13 @@ class DigestOp final : public BusOp {
         bool sloppy = false;  // as in ConsistencyLevels
         bool resp3 = false;
         bool may_see_other_shards = false;
-        bool may_be_passed = false;        // by the connection's later writes
         bool skipped_coordinator = false;  // as in FirstRead
         bool followed_repair = false;      // as in FirstRead
         bool has_other_replicas = false;  // some keys have, so it must run again to be split by slot
         boost::container::small_vector<std::string, 1> keys;
         uint64_t digest = 0;  // of this node's copies of them
         uint64_t merges = 0;  // as in FirstRead
+        std::optional<uint64_t> other_writes;  // as in FirstRead
         PackedCommands command;
         int64_t begun_ns = 0;  // LoopClock::now_ns() when it had run
     };

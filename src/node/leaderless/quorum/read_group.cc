@@ -58,7 +58,7 @@ bool ReadGroup::takes(const ShardPlan& plan, Consistency level) const {
 }
 
 void ReadGroup::add(ClientCore& client, ShardId shard, Args args, std::string_view key, uint64_t digest,
-                    uint64_t reply, bool may_be_passed) {
+                    uint64_t reply, std::optional<uint64_t> other_writes) {
     if (clients_.empty() || clients_.back() != client.replies) clients_.push_back(client.replies);
     deadline_ms = std::min(deadline_ms, born_ns_ / 1'000'000 + peers_.replica_timeout_ms(client));
     peers_.hedging.begun();
@@ -70,7 +70,7 @@ void ReadGroup::add(ClientCore& client, ShardId shard, Args args, std::string_vi
     read.shard = shard;
     read.client = static_cast<uint8_t>(clients_.size() - 1);
     read.resp3 = client.reply.protocol() == 3;
-    read.may_be_passed = may_be_passed;
+    read.other_writes = other_writes;
     ReadUnderWay::begin(&client, read.shard_to_guard());
     commands_.add(args);
     append_message(messages_, ReadMessage{number + reads_.size(), false, {key}, digest});
@@ -103,7 +103,7 @@ void ReadGroup::go_alone(Read& read, What what) {
     own.shard = read.shard;
     own.level = quorum_.level();
     own.resp3 = read.resp3;
-    own.may_be_passed = read.may_be_passed;
+    own.other_writes = read.other_writes;
     own.keys.push_back(messages_.substr(read.key, read.key_size));
     own.digest = read.digest;
     own.merges = read.merges;

@@ -12,6 +12,7 @@
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -42,7 +43,7 @@ class ReadGroup final : public BusOp {
     bool takes(const ShardPlan& plan, Consistency level) const;
     /// The next read, of one key. `reply`: its place in the client's queue, where it is already.
     void add(ClientCore& client, ShardId shard, Args args, std::string_view key, uint64_t digest,
-             uint64_t reply, bool may_be_passed);
+             uint64_t reply, std::optional<uint64_t> other_writes);
     /// Hands all of it to the links; nothing is added any more. True when it's over.
     bool send();
 
@@ -60,6 +61,7 @@ class ReadGroup final : public BusOp {
         uint64_t reply = 0;
         uint64_t digest = 0;
         uint64_t merges = 0;   // as in FirstRead
+        std::optional<uint64_t> other_writes;  // as in FirstRead
         uint64_t alone = 0;    // number of the DigestOp that it has become; 0: it's one of the group
         uint32_t command = 0;  // where it begins in commands_
         uint32_t key = 0;      // where it begins in messages_
@@ -68,9 +70,8 @@ class ReadGroup final : public BusOp {
         uint8_t client = 0;  // in clients_
         uint8_t heard = 0;   // a bit for each of targets_: nothing more is to come from it
         bool resp3 = false;
-        bool may_be_passed = false;  // as in DigestOp::Read
 
-        ShardId shard_to_guard() const { return may_be_passed ? ReadUnderWay::kNoShard : shard; }
+        ShardId shard_to_guard() const { return other_writes ? ReadUnderWay::kNoShard : shard; }
     };
 
     bool holds_lease(const Replica& replica) const;

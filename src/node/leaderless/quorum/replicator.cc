@@ -124,11 +124,21 @@ void Replicator::ran(ClientCore& client, const Prepared& command, Args args, con
 bool Replicator::is_first_reply_confirmed(ClientCore& client) const {
     FirstRead* const first = client.cluster.request.first_read.get();
     if (first == nullptr || !client.cluster.attempt.joined) return false;
+    const std::vector<KeyRef>& keys = peers_.local.run().known;
+    // A purge counts as a merge into the shard, and must not make a read of another key fail.
     first->was_current = first->followed_repair ||
-                         first->merges == merges_in_shards_of(peers_.local.run().known, peers_.cluster);
+                         first->merges == merges_in_shards_of(keys, peers_.cluster) ||
+                         (first->other_writes && first->other_writes == hash_of_other_writes(keys.front()));
     // An XREAD whose entries were deleted since must not wait for others.
     if (first->was_current && client.key_wait != nullptr) time_out_soon(client, peers_.local.host());
     return first->was_current && !client.cluster.attempt.repair_was_lost;
+}
+
+uint64_t Replicator::hash_of_other_writes(const KeyRef& key) const {
+    const std::string_view cell = peers_.local.cells().cell(key.bytes);
+    std::string dots;
+    if (!cell.empty()) append_seen_writes(dots, cell, peers_.cluster.actor);
+    return std::hash<std::string>()(dots);
 }
 
 /// For a command that has run after a read repair. One that has asked for its keys shard by shard isn't
@@ -301,14 +311,16 @@ void Replicator::compare_digests(ClientCore& client, const CommandSpec& spec, Ar
     const bool may_be_passed = may_batch && !may_wait_for_elements(spec) &&
                                peers_.own_copy.is_trusted(shard) &&
                                !peers_.plans.ring().state().has_several_datacenters();
+    const auto other_writes =
+        may_be_passed ? std::optional(hash_of_other_writes(keys.front())) : std::nullopt;
     if (ReadGroup* const batch = may_batch ? batches_.for_read(keys.front(), args, level) : nullptr)
-        return batch->add(client, shard, args, keys.front().bytes, digest, held_reply, may_be_passed);
+        return batch->add(client, shard, args, keys.front().bytes, digest, held_reply, other_writes);
     DigestOp::Read read;
     read.shard = shard;
     read.level = level;
     read.sloppy = peers_.levels.sloppy(client);
     read.resp3 = client.reply.protocol() == 3;
-    read.may_be_passed = may_be_passed;
+    read.other_writes = other_writes;
     read.may_see_other_shards = runs_script(spec);
     for (const KeyRef& key : keys) read.may_see_other_shards |= key.shard() != shard;
     const RingTable& ring = peers_.plans.ring();

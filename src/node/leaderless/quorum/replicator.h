@@ -41,6 +41,7 @@ class Replicator {
     std::string_view make_receipt(const ClientCore& client, const CommandSpec& spec, Consistency level,
                                   const Reply& reply);
     bool is_first_reply_confirmed(ClientCore& client) const;
+    uint64_t hash_of_other_writes(const KeyRef& key) const;
     bool has_read_unrepaired_cells(const ClientCore& client) const;
     void count_local_read(const ClientCore& client, Consistency level);
     void check_read(ClientCore& client, const CommandSpec& spec, Args args, const Reply& reply);

@@ -104,6 +104,9 @@ struct WatchedKeys;
 /// The first run of a read that runs again because a digest differed.
 struct FirstRead {
     uint64_t merges = 0;       // the sum of ShardCells::merges over its keys
+    /// Set if the connection's later writes may pass the read: a hash of the writes that its one key had from
+    /// other actors.
+    std::optional<uint64_t> other_writes;
     /// It read several keys under a lease that then ended. Read repair could bring a part of a transaction here.
     bool skipped_coordinator = false;
     bool followed_repair = false;  // it lacked no acknowledged write, but it may have shown one in flight

@@ -137,21 +137,22 @@ TEST_F(Digests, AtTheDeadlineTheReadIsRefused) {
     EXPECT_EQ(client_->take(), "-NOREPLICAS 1 of 2 replicas answered the read in time\r\n");
 }
 
-TEST_F(Digests, AWriteOfTheSameShardWaitsForTheRead) {
+TEST_F(Digests, AWriteOfTheSameShardWaitsForAReadOfSeveralKeys) {
     begin();
-    client_->send_only("GET " + key_ + "\r\nSET " + key_ + " later\r\n");
+    client_->send_only("EXISTS " + key_ + " " + key_ + "\r\nSET " + key_ + " later\r\n");
     settle();
     const std::vector<Sent> to_b = sent_to(kB), to_c = sent_to(kC);
     ASSERT_EQ(to_b.size() + to_c.size(), 1u);
     const NodeId node = to_b.empty() ? kC : kB;
     const Sent& read = to_b.empty() ? to_c[0] : to_b[0];
     ASSERT_EQ(read.kind, BusKind::read);
-    answer(node, ReadReply{read.op(), BusStatus::done, digest(), {}});
-    EXPECT_EQ(client_->take(), "$4\r\nmine\r\n");
+    const std::vector<uint64_t> digests(decode_read(read.body)->keys.size(), digest());
+    answer(node, ReadReply{read.op(), BusStatus::done, combined_digest(digests), {}});
+    EXPECT_EQ(client_->take(), ":2\r\n");
     EXPECT_THAT(sent_to(kB, BusKind::merge), SizeIs(1));
 }
 
-TEST_F(Digests, AWriteThatComesWhileTheReadRunsAgainWaitsForIt) {
+TEST_F(Digests, TheFirstReplyStandsWhenAWriteHasPassedTheRead) {
     begin();
     EXPECT_EQ((*client_)("GET " + key_), "");
     const auto [node, op] = one_asked();
@@ -159,10 +160,27 @@ TEST_F(Digests, AWriteThatComesWhileTheReadRunsAgainWaitsForIt) {
     const std::vector<Sent> joins = sent_to(node, BusKind::read);
     ASSERT_THAT(joins, SizeIs(1));
     EXPECT_EQ((*client_)("DEL " + key_), "");
-    EXPECT_THAT(sent_to(kB, BusKind::merge), IsEmpty());
+    EXPECT_THAT(sent_to(node, BusKind::merge), SizeIs(1));
+    ++core().cells[shard_of(key_slot(key_))].merges;  // as when another key of the shard is purged
     answer(node, ReadReply{joins[0].op(), BusStatus::done, 0, change_of(key_, cell_)});
+    const std::vector<Sent> repairs = sent_to(node, BusKind::merge);
+    ASSERT_THAT(repairs, SizeIs(1));
+    ack(node, repairs[0].op());
     EXPECT_EQ(client_->take(), "$4\r\nmine\r\n");
-    EXPECT_THAT(sent_to(kB, BusKind::merge), SizeIs(1));
+}
+
+TEST_F(Digests, AReadThatLackedAWriteIsRefusedOnceAnotherHasPassedIt) {
+    begin();
+    EXPECT_EQ((*client_)("GET " + key_ + "\r\nSET " + key_ + " later"), "");
+    const auto [node, op] = one_asked();
+    answer(node, ReadReply{op, BusStatus::done, 12345, {}});
+    const std::vector<Sent> joins = sent_to(node, BusKind::read);
+    ASSERT_THAT(joins, SizeIs(1));
+    std::string newer;
+    write_value(newer, cell_, {99, stamp_now(100)}, "theirs", kNoExpiry);
+    answer(node, ReadReply{joins[0].op(), BusStatus::done, 0, change_of(key_, newer)});
+    for (const Sent& repair : sent_to(node, BusKind::merge)) ack(node, repair.op());
+    EXPECT_THAT(client_->take(), StartsWith("-TRYAGAIN"));
 }
 
 TEST_F(Digests, SeveralKeysAreOneDigestAndAnAbsentOneCounts) {

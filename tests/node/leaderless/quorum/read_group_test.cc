@@ -240,16 +240,19 @@ TEST_F(ReadGroups, AtTheDeadlineAllAreRefused) {
     EXPECT_EQ(client_->take(), refused + refused);
 }
 
-TEST_F(ReadGroups, AWriteOfTheSameShardWaitsForTheRead) {
+TEST_F(ReadGroups, AWriteFollowsTheReadOfItsKeyAtOnce) {
     begin();
     const std::string key = keys_[0];
     client_->send_only("GET " + key + "\r\nSET " + key + " later\r\n");
-    const Asked read = asked();
-    ASSERT_THAT(read.reads, SizeIs(1));
-    EXPECT_THAT(sent_to(kB, BusKind::merge), IsEmpty());
-    ack(read.node, read.first);
+    settle();
+    const std::vector<Sent> to_b = sent_to(kB), to_c = sent_to(kC);
+    const NodeId node = to_b.size() > to_c.size() ? kB : kC;
+    const std::vector<Sent>& sent = node == kB ? to_b : to_c;
+    ASSERT_THAT(sent, SizeIs(2));
+    EXPECT_EQ(sent[0].kind, BusKind::read);
+    EXPECT_EQ(sent[1].kind, BusKind::merge);
+    ack(node, sent[0].op());
     EXPECT_EQ(client_->take(), values(0, 1));
-    EXPECT_THAT(sent_to(kB, BusKind::merge), SizeIs(1));
 }
 
 TEST_F(ReadGroups, AnswersToWhatWasNeverAskedAreIgnored) {

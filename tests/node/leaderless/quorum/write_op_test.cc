@@ -118,9 +118,8 @@ TEST_F(Writes, StandInsAreForbiddenByAStrictQuorum) {
     alive(kC, Liveness::down);
     publish();
     EXPECT_THAT(set(), HasSubstr("-NOREPLICAS not enough replicas are up"));
-    EXPECT_EQ((*client_)("GET " + key_), "");
-    pass_deadline();
-    EXPECT_EQ(client_->take(), "-NOREPLICAS 1 of 2 replicas answered the read in time\r\n");
+    EXPECT_EQ((*client_)("GET " + key_),
+              "-NOREPLICAS not enough replicas are up to answer the read (1 of 2)\r\n");
 }
 
 TEST_F(Writes, ALinkThatBreaksIsAnswerEnough) {
