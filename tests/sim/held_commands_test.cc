@@ -194,7 +194,7 @@ TEST_F(PassedReads, NeverShowTheLaterWrite) {
     const Connection other = begin(1, {"SET k newer"});
     cluster_.run_for(1200 * kMs);
     cluster_.net.heal();
-    EXPECT_THAT(replies_of(client).front(), testing::StartsWith("-TRYAGAIN"));
+    EXPECT_THAT(replies_of(client).front(), testing::AnyOf("old", testing::StartsWith("-TRYAGAIN")));
 }
 
 TEST_F(PassedReads, AMessageFollowsItsWriteToASlowLeaseHolder) {

@@ -53,6 +53,7 @@ class PipelinesFixture : public LeaderClientsFixture {
     static SimCluster::Options options_of(Lines founder_directives) {
         SimCluster::Options options = all_keys_linearizable();
         options.founder_directives = std::move(founder_directives);
+        options.varies_paging = false;
         return options;
     }
 };

@@ -55,6 +55,23 @@ TEST_F(Replies, KeepTheirOrderWhileTheQueueGrowsAndIsUsedAgain) {
     }
 }
 
+TEST_F(Replies, CountForTheirThreadUntilTheyComeOrTheClientLeaves) {
+    const size_t& load = workers[0]->core().load;
+    std::vector<uint64_t> numbers;
+    for (const size_t bytes : {1, 20, 300}) {
+        queue_->expect_load(bytes);
+        numbers.push_back(queue_->push_pending({}, 0, 0));
+    }
+    queue_->push_pending({}, 0, 0);
+    EXPECT_EQ(load, 321U);
+    queue_->complete(numbers[1], "+OK\r\n");
+    EXPECT_EQ(queue_->load(), 301U);
+    queue_->complete(numbers[0], 2);
+    EXPECT_EQ(load, 300U);
+    client_ = nullptr;
+    EXPECT_EQ(load, 0U);
+}
+
 TEST_F(Replies, LeaveInTheOrderOfTheirCommands) {
     const ReplyTicket first(queue_, queue_->push_pending("a", 1, 1));
     queue_->push_ready("b", 7, 0, 1);
