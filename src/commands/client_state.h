@@ -39,9 +39,10 @@ struct Block {
         backup,    // Persistence::backups_ended() > arguments[0] ends it too
         elements,  // the command run anew ends it, once a key of its may hold something (commands/blocking.h)
         repair,    // ClusterView::repair_report(arguments[0]) ends it too
-        script_kill,  // Scripts::outcome_on_peers(arguments[0]) ends it too
-        founding,  // ClusterView::founding_outcome(arguments[0]) ends it too
+        script_kill,   // Scripts::outcome_on_peers(arguments[0]) ends it too
+        founding,      // ClusterView::founding_outcome(arguments[0]) ends it too
         level_change,  // ClusterView::level_change_outcome(arguments[0]) ends it too
+        slot_map,      // a ClusterView::picture() that isn't provisional ends it too
         /// Clients::unblock() is repeated with the two arguments until its result is final. arguments[1] then
         /// holds that result.
         unblock,

@@ -225,6 +225,8 @@ class ClusterView {
     virtual Result<void> force_remove(NodeId node) = 0;
     /// Chooses whether one node coordinates all keys, so that commands may name any of them.
     virtual Result<void> set_coordinators(Coordinators coordinators) = 0;
+    /// Lets all nodes coordinate if the ring is provisional. `cause` is a clause for the log.
+    virtual void end_provisional(std::string cause) = 0;
     /// A manual failover: another node that is in sync becomes the primary, and stays so.
     virtual Result<void> move_primary() = 0;
     /// Leaves a ring of one; hard: forgets the other nodes too.

@@ -79,6 +79,9 @@ class ControlPlane final : public BusControl, public BusUser {
     void force_remove(NodeId id);
     void set_tombstone_limit(int64_t bytes) { driver_.set_tombstone_limit(bytes); }
     void set_coordinators(Coordinators choice) { submit([this, choice] { driver_.set_coordinators(choice); }); }
+    void end_provisional(std::string cause) {
+        submit([this, cause = std::move(cause)] { driver_.end_provisional(cause); });
+    }
     LevelChangeQueue& level_changes() { return driver_.level_changes(); }
     /// Proposes a ring in which that node comes first (make_first_owner()).
     void make_primary(NodeId id) { submit([this, id] { driver_.make_primary(id); }); }

@@ -147,6 +147,10 @@ void ClusterFace::note_cluster_client() {
     node_.channels.note_cluster_client();
 }
 
+void ClusterFace::end_provisional(std::string cause) {
+    node_.control->end_provisional(std::move(cause));
+}
+
 /// The first worker sends all messages of this node, and its keyspace events, so that they stay in order.
 void ClusterFace::publish(ChannelKind kind, std::string_view channel, std::string_view message) {
     node_.post_to_first_worker(

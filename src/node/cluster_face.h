@@ -22,6 +22,7 @@ class ClusterFace final : public ClusterView {
     std::vector<ClusterLink> links() const override;
     std::vector<uint64_t> keys_by_slot() const override;
     void note_cluster_client() override;
+    void end_provisional(std::string cause) override;
 
     void publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
 

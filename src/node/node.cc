@@ -552,6 +552,9 @@ Result<void> Node::open_cluster() {
     core_->shared_functions = parts_->shared_functions.get();
     if (auto opened = core_->shared_functions->open(); !opened) return opened;
     settings->level_host = make_level_host(*core_);
+    settings->evicts_keys = [this] {
+        return core_->evicts() && core_->config.live.maxmemory_bytes.load() != 0;
+    };
     settings->check_disk = [this] { core_->disk_health->check_for_hung_call(); };
     core_->control = std::make_unique<ControlPlane>(*core_->cluster, environment.disk, environment.clock,
                                                     std::move(*settings));

@@ -68,7 +68,8 @@ struct Setup {
                                    .datacenters = datacenters,
                                    .evicts = has_little_memory,
                                    .threads = threads,
-                                   .waits_for_groups = true};
+                                   .waits_for_groups = true,
+                                   .is_provisional = true};
         result.directives = {"--cluster-coordinators",
                              has_transactions ? "auto"
                              : is_sharded     ? "all"

@@ -69,7 +69,7 @@ void Nemesis::tend() {
     if (quiet_) data_at_risk_ = flipped_;
     const auto may_switch = [this](unsigned at) {
         SimMachine& machine = cluster_.machine(at);
-        return machine.serves() && machine.process->cluster().topology()->ring->traits().may_switch;
+        return machine.serves() && machine.process->cluster().topology()->ring->state().may_switch_to_one();
     };
     if (options_.changes_coordinators && std::ranges::any_of(members(), may_switch))
         calm_ = 0;  // a client may start the switch at any moment
@@ -362,7 +362,7 @@ void Nemesis::change_coordinators() {
     for (const unsigned at : members()) {
         if (!cluster_.machine(at).serves()) continue;
         // The clients' commands will do that.
-        if (cluster_.machine(at).process->cluster().topology()->ring->traits().may_switch) return;
+        if (cluster_.machine(at).process->cluster().topology()->ring->state().may_switch_to_one()) return;
         const bool one =
             cluster_.machine(at).process->cluster().topology()->ring->state().coordinators == Coordinators::one;
         cluster_.say(one ? "switching to all coordinators" : "switching to one coordinator");

@@ -130,6 +130,7 @@ Result<void> SimCluster::start(unsigned index) {
         return started;
     }
     machine.id = machine.process->identity().id;
+    machine.process->cluster().founds_provisional_ring = options_.is_provisional;
     if (options_.reaps_eagerly) machine.process->cluster().rounds->auto_threshold_bytes = 0;
     if (options_.varies_paging) {
         constexpr std::array<uint64_t, 4> kLeastPaged = {0, 0, 200, 2048};  // always, from a few elements on, seldom

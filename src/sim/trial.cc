@@ -35,6 +35,7 @@ class Extras {
         early_reaping = options.early_reaping || reaps_eagerly || (!options.plain && options.seed % 5 == 3);
         workload.deletes_once = early_reaping;
         workload.has_json = !options.plain && options.seed % 4 == 2;
+        has_cluster_client = !options.plain && options.seed % 13 < 6;
         if (options.plain || rng_.one_in(4)) return;
         workload.once_clients = 1;
         more_faults = true;
@@ -71,6 +72,7 @@ class Extras {
     bool little_memory = false;
     bool fewer_copies = false;
     bool one_coordinator = false;  // at first; operators change it now and then
+    bool has_cluster_client = false;  // it ends the provisional ring before the workload starts
     unsigned threads = 1;  // of each node, with links of their own
 
   private:
@@ -92,10 +94,25 @@ class Trial {
           always_sync_(rng_.one_in(2)),
           only_deaths_(options.faults && rng_.one_in(4) && options.nodes <= 3),
           short_horizon_(rng_.one_in(3) && !extras_.early_reaping),
-          cluster_({options.seed, always_sync_, short_horizon_ ? 3 : 86400, options.verbose,
-                    extras_.datacenters, extras_.sloppy_quorum, extras_.little_memory, extras_.fewer_copies, 4,
-                    extras_.threads, extras_.one_coordinator, extras_.early_reaping && !extras_.reaps_eagerly,
-                    extras_.reaps_eagerly, !extras_.workload.has_json, false, extras_.directives()}),
+          cluster_({options.seed,
+                    always_sync_,
+                    short_horizon_ ? 3 : 86400,
+                    options.verbose,
+                    extras_.datacenters,
+                    extras_.sloppy_quorum,
+                    extras_.little_memory,
+                    extras_.fewer_copies,
+                    4,
+                    extras_.threads,
+                    extras_.one_coordinator,
+                    extras_.early_reaping && !extras_.reaps_eagerly,
+                    extras_.reaps_eagerly,
+                    !extras_.workload.has_json,
+                    false,
+                    extras_.directives(),
+                    {},
+                    PieceStream::kPieceBytes,
+                    /*is_provisional=*/!options.plain}),
           workload_(cluster_, extras_.workload, rng_.next()),
           nemesis_(cluster_, workload_.calm,
                    {.always_sync = always_sync_,
@@ -210,6 +227,11 @@ class Trial {
         const unsigned machines = options_.nodes != 0 ? options_.nodes : drawn;
         if (auto started = cluster_.start_first(machines); !started) return wrong(started.error().message);
         if (!wait_for_quiet(kFormUs, "forming")) return false;
+        if (extras_.has_cluster_client) {
+            cluster_.machine(0).process->control().end_provisional("A client has read the slot map");
+            cluster_.run_for(kSecondUs);
+            if (!wait_for_quiet(kFormUs, "after a client has read the slot map")) return false;
+        }
         cluster_.say("the cluster is up");
         return true;
     }

@@ -123,6 +123,7 @@ Result<ScalingStatus> ScaledCluster::status() {
     ScalingStatus status;
     status.replicas = static_cast<unsigned>((*ring)["replication-factor"].number());
     status.has_one_coordinator = (*ring)["coordinators"].text == "one";
+    status.is_provisional = (*ring)["mode"].text == "provisional";
     status.moving = !(*ring)["move"].is_null;
     if (!note->is_null) status.note = ScalingNote::parse(note->text);
     known_.clear();

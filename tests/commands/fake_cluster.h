@@ -33,6 +33,7 @@ class FakeCluster final : public ClusterView {
     std::vector<ClusterLink> links() const override { return connections; }
     std::vector<uint64_t> keys_by_slot() const override { return slot_keys; }
     void note_cluster_client() override {}
+    void end_provisional(std::string cause) override { asked.push_back(std::move(cause)); }
 
     void publish(ChannelKind, std::string_view channel, std::string_view message) override {
         asked.push_back(fmt::format("publish {} {}", channel, message));

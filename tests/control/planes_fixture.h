@@ -103,6 +103,7 @@ class Planes : public testing::Test {
         ASSERT_TRUE(one.disk->make_directory("data"));
         ASSERT_TRUE(open_node_identity(*one.disk, "data", id));
         one.core = std::make_unique<ClusterCore>(id, id + 1000, "dc1");
+        one.core->founds_provisional_ring = false;
         settings.level_host = one.levels = std::make_shared<FakeLevelHost>(*one.core);
         settings.is_linearizable = linearizable_.contains(id);
         settings.coordinators = coordinators_;

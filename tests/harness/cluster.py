@@ -18,10 +18,23 @@ PATIENT = ["--cluster-request-timeout", "10000"]
 MINORITY = ("INDOUBT", "NOREPLICAS", "LOADING")
 
 
-class Cluster:
-    """Nodes of one ring. The first founds it; those that come later are given all others as seeds."""
+def end_provisional(node):
+    """Lets all nodes of the node's ring coordinate, if that ring is provisional."""
+    def is_provisional():
+        return node.ring().get("mode") == b"provisional"
 
-    def __init__(self, binary, root, options=(), name="node"):
+    if is_provisional():
+        node.call("TORC.RING", "COORDINATORS", "AUTO")
+        wait_for("the ring is no longer provisional", lambda: not is_provisional())
+
+
+class Cluster:
+    """Nodes of one ring. The first founds it; those that come later are given all others as seeds.
+
+    All nodes coordinate, as after a cluster client's first call, unless the ring is left `provisional`."""
+
+    def __init__(self, binary, root, options=(), name="node", provisional=False):
+        self.provisional = provisional
         self.binary = binary
         self.root = root
         self.name = name
@@ -39,6 +52,8 @@ class Cluster:
         node.start().wait_ready()
         if "--cluster-enabled" in self.options:
             wait_for(f"{node.name} is let in", lambda: node.ring()["members"])
+            if not self.provisional and not self.nodes:
+                end_provisional(node)
             node.name_in_cluster = node.id()
             self.names[node.name_in_cluster] = node
         self.nodes.append(node)
@@ -91,14 +106,21 @@ class Cluster:
             node.info("linearizable").get("linearizable_groups_" + name) == "0"
             for node in self.nodes for name in ("without_leader", "transferring")))
 
+    def slot_map(self):
+        """CLUSTER SLOTS. A ring that was left provisional is asked as by the `torc` tool, so that it stays so."""
+        with self.nodes[0].client(20) as client:
+            if self.provisional:
+                client.call("CLIENT", "SETNAME", "torc-tool")
+            return client.call("CLUSTER", "SLOTS")
+
     def primary_of(self, slot):
-        owner = next(entry[2] for entry in self.nodes[0].call("CLUSTER", "SLOTS") if entry[0] <= slot <= entry[1])
+        owner = next(entry[2] for entry in self.slot_map() if entry[0] <= slot <= entry[1])
         with_port = [node for node in self.nodes if node.port == owner[1]]  # in network namespaces, that is all
         return next(node for node in with_port if len(with_port) == 1 or node.host == owner[0].decode())
 
     def coordinator(self):
         """The node that coordinates all keys."""
-        ids = {entry[2][2] for entry in self.nodes[0].call("CLUSTER", "SLOTS")}
+        ids = {entry[2][2] for entry in self.slot_map()}
         assert len(ids) == 1, f"several nodes coordinate: {ids}"
         return self.primary_of(0)
 
@@ -163,14 +185,14 @@ class Cluster:
                 node.process.wait()
 
 
-def default_cluster(binary, root, *options):
+def default_cluster(binary, root, *options, provisional=True):
     """Returns three nodes with default settings, the node for an application to use, and the two others. The
-    application's node doesn't coordinate the first slot."""
-    cluster = Cluster(binary, root)
+    application's node doesn't coordinate the first slot. The founder comes last."""
+    cluster = Cluster(binary, root, provisional=provisional)
     cluster.options = ["--cluster-enabled", "yes", *options]
     cluster.form(3)
     own = next(node for node in cluster.nodes if node is not cluster.primary_of(0))
-    return cluster, own, [node for node in cluster.nodes if node is not own]
+    return cluster, own, [node for node in reversed(cluster.nodes) if node is not own]
 
 
 def sharded_cluster(binary, root, *options, nodes=5, linearizable=False):

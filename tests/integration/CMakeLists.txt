@@ -112,6 +112,7 @@ set(colocation_test ${python} ${here}/cluster/colocation_test.py ${server} ${too
 torc_test(NAME process.colocation LABELS process TIMEOUT 240 COMMAND ${colocation_test} -k the_command)
 torc_test(FULL NAME process.colocation_clusters LABELS process TIMEOUT 900 COMMAND ${colocation_test})
 torc_test(NAME process.auto_switch LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/auto_switch_test.py ${server})
+torc_test(NAME process.new_cluster LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/new_cluster_test.py ${server} ${tool})
 torc_test(NAME process.founding LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/founding_test.py ${server})
 set(databases_test ${python} ${here}/cluster/cluster_databases_test.py ${server} ${tool})
 torc_test(NAME process.cluster_databases LABELS process TIMEOUT 300 COMMAND ${databases_test} Commands)

@@ -2,19 +2,25 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cluster/wire/wire.h"
 
 namespace torc {
 namespace {
 
-/// Version 2 has the fields of version 1. It marks a ring with linearizable keys, so that an older release
-/// refuses the directory as too new instead of calling it damaged.
-constexpr uint8_t kFirstStateVersion = 1, kStateVersion = 2;
+/// All versions have the same fields. Version 2 marks a ring with linearizable keys and version 3 a
+/// provisional one, so that an older release refuses the directory as too new instead of calling it damaged.
+constexpr uint8_t kFirstStateVersion = 1, kLevelsStateVersion = 2, kStateVersion = 3;
+
+uint8_t state_version_of(const RingState& ring) {
+    if (ring.coordinators == Coordinators::provisional) return kStateVersion;
+    return ring.has_used_levels() ? kLevelsStateVersion : kFirstStateVersion;
+}
 
 uint8_t state_version_of(const AgreementState& state) {
-    const bool has_levels =
-        state.ring.has_used_levels() || (state.accepted && state.accepted->ring.has_used_levels());
-    return has_levels ? kStateVersion : kFirstStateVersion;
+    return std::max(state_version_of(state.ring),
+                    state.accepted ? state_version_of(state.accepted->ring) : kFirstStateVersion);
 }
 
 std::unexpected<Error> damaged(std::string_view what) {

@@ -45,7 +45,8 @@ struct RingStep {
         force_remove,
         set_replication,
         set_coordination,  // an operator's choice
-        switch_to_one,     // for a command that needs several slots; only in RingMode::undecided
+        switch_to_one,     // for a command that needs several slots; see RingState::may_switch_to_one()
+        end_provisional,   // all nodes coordinate, unless the ring has left that mode meanwhile
         make_first,        // a manual failover (make_first_owner())
         make_joint,        // this and the following: cluster/ring/level_steps.h
         begin_switch,
@@ -65,6 +66,7 @@ struct RingStep {
     uint32_t replication_factor = 0;  // set_replication
     Coordinators coordinators = Coordinators::automatic;  // set_coordination
     bool may_be_spare = true;  // join: false while a node can't read a ring with spares
+    bool may_be_provisional = true;  // join, replace: false if the node can't read a provisional ring
     LevelSwitch levels = {};   // begin_switch
     int64_t now_ms = 0;        // finish_switch: the cluster time
     DatabaseSwap swap = {};    // begin_swap

@@ -123,7 +123,8 @@ StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {
     if (ring.regroups_with(step.coordinators)) return refused(std::string(kNeedsLevelSwitch), true);
     if (ring.coordinators == step.coordinators)
         return done(step.coordinators == Coordinators::one ? "one node coordinates" : "all nodes coordinate");
-    if (ring.move) return refused("a move is under way; finish or abort it first", false);
+    if (ring.move && ring.mode() != RingMode::provisional)  // see judge_switch()
+        return refused("a move is under way; finish or abort it first", false);
     RingState next = next_epoch(ring);
     next.coordinators = step.coordinators;
     return {StepVerdict::Kind::possible, std::move(next), {}, false};
@@ -132,7 +133,7 @@ StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {
 /// A move is no obstacle: every owner holds every shard before and after it, so only their order changes.
 StepVerdict judge_switch(const RingState& ring, NodeId coordinator) {
     if (ring.coordinators == Coordinators::one) return done("one node coordinates");
-    if (ring.mode() != RingMode::undecided)
+    if (!ring.may_switch_to_one())
         return refused("the ring can no longer switch to one coordinator by itself", true);
     if (ring.regroups_with(Coordinators::one)) return refused(std::string(kNeedsLevelSwitch), true);
     RingState next = next_epoch(ring);
@@ -196,6 +197,9 @@ StepVerdict judge_by_kind(const RingState& ring, const RingStep& step, const Wis
             return judge_first_owner(ring, step);
         case StepKind::switch_to_one:
             return judge_switch(ring, step.node);
+        case StepKind::end_provisional:
+            if (ring.mode() != RingMode::provisional) return done("the ring is not provisional");
+            return judge_coordination(ring, {.coordinators = Coordinators::automatic});
         case StepKind::make_joint:
         case StepKind::begin_switch:
         case StepKind::begin_swap:
@@ -219,7 +223,10 @@ void WishMemory::note(const RingState& ring, const RingStep& step) {
 StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMemory& memory) {
     StepVerdict verdict = judge_by_kind(ring, step, memory);
     if (verdict.kind != StepVerdict::Kind::possible) return verdict;
-    const RingState& next = verdict.next;
+    RingState& next = verdict.next;
+    if (next.coordinators == Coordinators::provisional &&
+        (!step.may_be_provisional || !next.obstacle_to_provisional().empty()))
+        next.coordinators = Coordinators::automatic;
     // Members prepare a switch under one epoch, so the next step has to end it.
     if (ring.is_switching() && next.is_switching()) return refused(ring.describe_switch(), false);
     if (strands_moving_keys(ring, next)) return refused(std::string(kKeysAreMoving), false);

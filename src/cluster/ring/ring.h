@@ -90,16 +90,21 @@ std::string_view move_kind_name(RingMove::Kind kind);
 
 /// Which nodes coordinate. The values are those of the ring's encoding.
 enum class Coordinators : uint8_t {
-    /// As `all`, until a command needs several slots. The ring then switches to `one` if it can, and otherwise
+    /// As `all`, until a command needs several slots. The ring then switches to `one` if it can, and
+    /// otherwise
     /// runs the command as a transaction.
     automatic = 0,
     /// If every owner holds every shard, all shards name their owners in one order. The first owner then
     /// coordinates all keys, so a command may name any of them.
     one = 1,
     all = 2,  // each node coordinates its share
-    /// `automatic`, on a ring that has been sharded after it had one coordinator. It still looks like one server
+    /// `automatic`, on a ring that has been sharded after it had one coordinator. It still looks like one
+    /// server
     /// to subscribers, and counts no fallback replicas.
     grown = 3,
+    /// `automatic` on a new ring. It has one coordinator until it switches to `one`, or something needs all
+    /// nodes to coordinate and makes it `automatic`. No ring becomes provisional again.
+    provisional = 4,
 };
 
 /// The first of the two steps that change which keys are linearizable, or how they are grouped.
@@ -160,6 +165,10 @@ struct RingState {
     /// While nodes join or leave, the mode is `one` or `undecided` only if it is so before and after the
     /// move.
     RingMode mode() const;
+    /// True in the modes from which a command that needs several slots switches the ring to `one`.
+    bool may_switch_to_one() const;
+    /// A clause that says why a ring of this shape can't be provisional; empty if it can.
+    std::string_view obstacle_to_provisional() const;
     bool has_spares() const;
     /// True if all shards would have the same owners in one order under that setting, also after the move.
     bool allows_one_group(Coordinators setting) const;

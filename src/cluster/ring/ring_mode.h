@@ -8,7 +8,7 @@
 
 namespace torc {
 
-enum class RingMode : uint8_t { undecided, one, sharded, grown, all };
+enum class RingMode : uint8_t { undecided, one, sharded, grown, all, provisional };
 
 struct ModeTraits {
     bool has_one_coordinator = false;  // one node coordinates all keys, and the next takes them all over
@@ -16,6 +16,8 @@ struct ModeTraits {
     bool has_transactions = false;     // such a command runs as a cross-shard transaction
     bool acts_as_one_server =
         false;  // every node publishes the events of all keys, and counts all subscribers
+    /// The one coordinator doesn't last, unless a command that needs several slots makes the mode `one`.
+    bool is_provisional = false;
 
     /// True if a script that needs another slot gets it by running again.
     bool reaches_other_slots() const { return may_switch || has_transactions; }
@@ -33,6 +35,7 @@ constexpr ModeRow mode_row(RingMode mode) {
         {"sharded", {.has_transactions = true}},
         {"grown", {.has_transactions = true, .acts_as_one_server = true}},
         {"all", {}},
+        {"provisional", {.has_one_coordinator = true, .acts_as_one_server = true, .is_provisional = true}},
     };
     return kRows[static_cast<size_t>(mode)];
 }

@@ -54,9 +54,21 @@ RingMode RingState::mode() const {
     if (!colocation.is_changing()) {  // a moving key needs transactions
         if (members.empty() || allows_one_group(coordinators)) return RingMode::one;
         if (coordinators == Coordinators::all) return RingMode::all;
+        if (coordinators == Coordinators::provisional) return RingMode::provisional;
         if (allows_one_group(Coordinators::one) && !(has_grown && has_spares())) return RingMode::undecided;
     }
     return has_grown ? RingMode::grown : RingMode::sharded;
+}
+
+bool RingState::may_switch_to_one() const {
+    const RingMode present = mode();
+    return present == RingMode::undecided || present == RingMode::provisional;
+}
+
+std::string_view RingState::obstacle_to_provisional() const {
+    if (has_several_datacenters()) return "it has several datacenters";
+    if (!allows_one_group(Coordinators::one)) return "it has more nodes than replicas";
+    return linearizable.empty() ? "" : "it has linearizable keys";
 }
 
 bool RingState::has_several_datacenters() const {

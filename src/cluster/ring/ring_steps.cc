@@ -97,6 +97,17 @@ std::vector<Token> tokens_for_factor(const RingState& ring, uint32_t factor) {
     return tokens;
 }
 
+/// True if the one coordinator should stay through the join that `next` begins, since its clients would
+/// otherwise have to move or be forwarded. That takes a trade of tokens. A provisional ring may be sharded
+/// later, so it trades only among nodes of equal weight.
+bool keeps_coordinator(const RingTable& present, const RingState& next) {
+    if (!present.traits().is_provisional)
+        return next.coordinators == Coordinators::one && present.traits().has_one_coordinator;
+    return next.obstacle_to_provisional().empty() &&
+           std::ranges::adjacent_find(next.members, std::not_equal_to(), &RingMember::vnodes) ==
+               next.members.end();
+}
+
 /// The most nodes that own a shard before or after the ring's move.
 size_t max_replicas_during_move(const RingTable& table) {
     size_t most = 0;
@@ -133,9 +144,7 @@ Result<RingState> begin_join(const RingState& ring, const RingMember& joiner) {
     RingState next = std::move(*with_spare);
     next.move = {RingMove::Kind::join, joiner.id, 0, {}};
     next.move->tokens = tokens_after_join(without_spares(next), next.tokens, joiner.id, next.replication_factor);
-    // The one coordinator stays, since its clients would otherwise have to move or be forwarded.
-    if (const RingTable present(ring);
-        ring.coordinators == Coordinators::one && present.traits().has_one_coordinator)
+    if (const RingTable present(ring); keeps_coordinator(present, next))
         if (const auto kept = make_first_owner(*finish_move(next), present.owners(0).front()))
             next.move->tokens = kept->tokens;
     return next;

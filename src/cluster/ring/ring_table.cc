@@ -42,7 +42,7 @@ void RingTable::place(const std::vector<Token>& tokens, uint32_t replication_fac
     if (walks != nullptr)
         std::erase_if(members, [this](const RingMember& member) { return state_.is_spare(member.id); });
     RingPlacement placement(members, tokens, replication_factor);
-    const bool wants_one = state_.coordinators == Coordinators::one;
+    const bool wants_one = state_.coordinators == Coordinators::one || traits_.is_provisional;
     bool like_the_first = false;
     for (unsigned shard = 0; shard < kShards; ++shard) {
         if (like_the_first) {

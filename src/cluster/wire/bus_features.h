@@ -65,6 +65,7 @@ enum : uint16_t {
     kBacking = 11,            // a node trusts its copy only while a majority backs it
     kOrigins = 11,            // origins, expiry atoms, exact scores, names in lists, folds, blind logs
     kDeadlineTime = 11,       // deadlines and promises in deadline time
+    kProvisional = 11,        // provisional rings
 };
 }  // namespace bus_since
 }  // namespace torc

@@ -73,17 +73,21 @@ void write_replicas(const ClusterView* view, PortView port_view, int64_t now_ms,
 }
 
 void write_cluster_state(const ClusterMap& map, bool has_quorum, const ClusterFigures& figures, InfoText& out) {
+    const ClusterPicture& picture = map.picture();
     unsigned assigned = 0, suspect = 0, failed = 0;
     std::set<NodeId> masters;
     for (const ShownRange& range : map.ranges()) {
         assigned += slots_in(range.slots);
         masters.insert(range.master->id);
+        // A client that goes on to read the slot map ends that mode, and finds these nodes as primaries.
+        if (picture.coordinators == Coordinators::provisional)
+            for (const ClusterNode* replica : range.replicas)
+                if (replica->liveness == Liveness::alive) masters.insert(replica->id);
         if (is_gone(*range.master))
             failed += slots_in(range.slots);
         else if (range.master->liveness == Liveness::suspect)
             suspect += slots_in(range.slots);
     }
-    const ClusterPicture& picture = map.picture();
     const ClusterNode* const self = picture.node(picture.self);
     const bool is_served = assigned == kSlots && failed == 0 && picture.shards_without_leader == 0;
     out.field("cluster_state", is_served && has_quorum ? "ok" : "fail");

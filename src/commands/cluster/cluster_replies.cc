@@ -7,13 +7,14 @@
 
 #include "base/config/config.h"
 #include "base/hashing/hash.h"
+#include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/cluster/cluster_info.h"
 #include "commands/cluster/cluster_map.h"
+#include "commands/cluster/clustered.h"
 #include "commands/cluster/port_view.h"
 #include "commands/cluster/quorum_reach.h"
 #include "commands/cluster_view.h"
-#include "commands/node_view.h"
 #include "commands/node_view.h"
 #include "commands/server/reply_field.h"
 
@@ -115,18 +116,7 @@ ShardSet own_mapped_shards(const ClusterMap& map) {
     return shards;
 }
 
-}  // namespace
-
-void cluster_info(Call& call, ClusterView& view) {
-    const ClusterPicture picture = view.picture();
-    const ClusterFigures figures = view.figures();
-    InfoText out;
-    write_cluster_state(ClusterMap(picture), reaches_quorum(picture, call.node.config().live), figures, out);
-    write_cluster_figures(picture, figures, call.now_ms, out);
-    call.reply.verbatim("txt", out.text());
-}
-
-void cluster_slots(Call& call, ClusterView& view) {
+void reply_slots(Call& call, ClusterView& view) {
     if (!is_admin_tool(call.client)) view.note_cluster_client();
     const ClusterPicture picture = view.picture();
     const ClusterMap map(picture);
@@ -150,7 +140,7 @@ void cluster_slots(Call& call, ClusterView& view) {
     }
 }
 
-void cluster_shards(Call& call, ClusterView& view) {
+void reply_shards(Call& call, ClusterView& view) {
     if (!is_admin_tool(call.client)) view.note_cluster_client();
     const ClusterPicture picture = view.picture();
     const std::vector<ShownShard> shards = ClusterMap(picture).shards();
@@ -171,7 +161,7 @@ void cluster_shards(Call& call, ClusterView& view) {
     }
 }
 
-void cluster_nodes(Call& call, ClusterView& view) {
+void reply_nodes(Call& call, ClusterView& view) {
     if (takes_replicas_from_lines(call.client)) view.note_cluster_client();
     const ClusterPicture picture = view.picture();
     const ClusterMap map(picture);
@@ -188,6 +178,44 @@ void cluster_nodes(Call& call, ClusterView& view) {
     const bool has_all_keys = picture.has_one_coordinator && self != nullptr && self->in_ring && !self->spare;
     call.client.listed_shards = has_all_keys ? nullptr : std::make_unique<ShardSet>(own_mapped_shards(map));
     call.reply.verbatim("txt", text);
+}
+
+/// A cluster client gets the map of a ring on which all nodes coordinate, so it ends a provisional one. If
+/// that takes too long, or the command can't wait, it gets the present map.
+template <void (*reply_map)(Call&, ClusterView&)>
+void show_slot_map(Call& call, ClusterView& view) {
+    constexpr int64_t kLongestWaitMs = 800;  // ioredis gives up after a second
+    const bool is_operator = is_admin_tool(call.client) || call.client.user == kPeerUser;  // by TORC.ON
+    if (is_operator || view.picture().coordinators != Coordinators::provisional) return reply_map(call, view);
+    view.end_provisional(
+        fmt::format("A client has read the slot map with CLUSTER {}", upper_case(call.args[1])));
+    if (call.client.in_multi) return reply_map(call, view);
+    call.client.block = {.kind = Block::Kind::slot_map,
+                         .deadline_ms = call.now_ms + kLongestWaitMs,
+                         .finish = [](Call& later, bool) { clustered<reply_map>(later); }};
+}
+
+}  // namespace
+
+void cluster_info(Call& call, ClusterView& view) {
+    const ClusterPicture picture = view.picture();
+    const ClusterFigures figures = view.figures();
+    InfoText out;
+    write_cluster_state(ClusterMap(picture), reaches_quorum(picture, call.node.config().live), figures, out);
+    write_cluster_figures(picture, figures, call.now_ms, out);
+    call.reply.verbatim("txt", out.text());
+}
+
+void cluster_slots(Call& call, ClusterView& view) {
+    show_slot_map<reply_slots>(call, view);
+}
+
+void cluster_shards(Call& call, ClusterView& view) {
+    show_slot_map<reply_shards>(call, view);
+}
+
+void cluster_nodes(Call& call, ClusterView& view) {
+    show_slot_map<reply_nodes>(call, view);
 }
 
 void cluster_replicas(Call& call, ClusterView& view) {

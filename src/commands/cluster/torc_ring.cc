@@ -77,7 +77,7 @@ void reply_coordinators(ReplyWriter& reply, const ClusterPicture& picture) {
 
 /// The fields that follow `move`, so that the earlier ones keep their places.
 void reply_setting_and_spares(ReplyWriter& reply, const ClusterPicture& picture) {
-    constexpr std::string_view kSettings[] = {"auto", "one", "all", "auto"};
+    constexpr std::string_view kSettings[] = {"auto", "one", "all", "auto", "auto"};
     reply_field(reply, "coordinators-setting", kSettings[static_cast<size_t>(picture.coordinators)]);
     const auto spares = static_cast<size_t>(std::ranges::count_if(picture.nodes, &ClusterNode::spare));
     reply.bulk("spares");
@@ -354,6 +354,7 @@ void ring_help(Call& call, ClusterView&) {
         "    keys; the next node takes over if it fails. For rings in which every node holds every key.",
         "    ALL: each node coordinates its share of the keys, and spare nodes are given one.",
         "    AUTO: like ALL, until a command needs keys of several slots; then ONE.",
+        "    Any of the three ends the provisional mode of a new ring, in which one node coordinates.",
         "CREATE [FORCE]",
         "    Create a new cluster, which the nodes that wait for their seeds then join. Send it once, to one",
         "    node. FORCE: create it even if some of cluster-seeds are down.",

@@ -35,6 +35,7 @@ struct ControlSettings {
     uint64_t random_seed = 0;
     std::shared_ptr<LevelHost> level_host;       // required
     std::function<void()> check_disk = nullptr;  // updates ClusterCore::disk
+    std::function<bool()> evicts_keys = nullptr;  // by the present `maxmemory` and its policy
 };
 
 struct ControlState {

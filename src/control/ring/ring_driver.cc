@@ -36,9 +36,18 @@ void log_switch_to_one(const RingState& ring) {
         log_notice("The ring is set to one coordinator. That takes effect once each node holds every key");
 }
 
+/// Any cause other than the ring's shape is logged by the node that proposes the step.
+void log_end_of_provisional(const RingState& ring) {
+    const std::string_view obstacle = ring.obstacle_to_provisional();
+    log_notice("The ring is no longer provisional{}{}. Each node coordinates its share of the slots",
+               obstacle.empty() ? "" : ", because ", obstacle);
+}
+
 void log_coordination(const RingState& before, const RingState& after) {
     const bool has_one = after.coordinators == Coordinators::one;
     if (has_one && before.coordinators != Coordinators::one) log_switch_to_one(after);
+    if (!has_one && before.mode() == RingMode::provisional && after.mode() != RingMode::provisional)
+        log_end_of_provisional(after);
     for (const RingMember& member : after.members)
         if (has_one && after.is_spare(member.id) && !before.is_spare(member.id))
             log_warning("Node {} has {} a spare. {}", node_name(member.id),
@@ -90,6 +99,7 @@ void log_levels(const RingState& before, const RingState& after) {
 
 void RingDriver::on_tick() {
     switch_if_wanted();
+    end_provisional_if_wanted();
     poll_levels();
     if (state_.now_ms() < next_tend_ms_) return;
     next_tend_ms_ = state_.now_ms() + kTendMs;
@@ -253,6 +263,8 @@ void RingDriver::set_coordinators(Coordinators coordinators) {
         state_.keeper.note(
             "An older node can't store the choice of ALL: repeat it when all nodes are upgraded");
     }
+    if (state_.ring().mode() == RingMode::provisional)
+        log_notice("An operator has run TORC.RING COORDINATORS on a provisional ring");
     state_.keeper.propose(step);
 }
 
@@ -266,7 +278,7 @@ void RingDriver::request_switch_for_sentinel() {
     if (state_.settings.sentinel_port == 0 || !cluster_.switch_request.is_allowed()) return;
     const RingState& ring = state_.ring();
     if (ring.member(cluster_.self) == nullptr || ring.move || ring.is_switching() ||
-        ring.mode() != RingMode::undecided)
+        !ring.may_switch_to_one())
         return;
     const auto can_switch = [&](const RingMember& member) {
         return member.id == cluster_.self ||
@@ -280,7 +292,7 @@ void RingDriver::switch_if_wanted() {
     // With linearizable keys the LevelSwitcher takes the request.
     if (state_.keeper.is_busy() || cluster_.topology()->ring->has_levels()) return;
     const std::string reason = cluster_.switch_request.take();
-    if (reason.empty() || state_.ring().mode() != RingMode::undecided ||
+    if (reason.empty() || !state_.ring().may_switch_to_one() ||
         state_.member_older_than(bus_since::kSpares) != nullptr)
         return;
     log_notice("{} (cluster-coordinators auto)", reason);
@@ -288,6 +300,25 @@ void RingDriver::switch_if_wanted() {
     // The application that needs the switch is connected here. Sentinel clients know their primary already.
     if (state_.settings.sentinel_port == 0) step.node = cluster_.self;
     state_.keeper.propose(step);
+}
+
+/// A clause that says why this node's directives need all nodes to coordinate; empty if they don't.
+std::string_view RingDriver::directive_against_provisional() const {
+    if (!cluster_.switch_request.is_allowed()) return "This node has cluster-coordinators all";
+    if (!cluster_.placement.is_plain()) return "A key-policy has its own replication factor";
+    if (state_.settings.evicts_keys && state_.settings.evicts_keys())
+        return "The maxmemory-policy evicts keys";
+    return {};
+}
+
+void RingDriver::end_provisional_if_wanted() {
+    const RingState& ring = state_.ring();
+    if (ring.coordinators != Coordinators::provisional || ring.member(cluster_.self) == nullptr)
+        return cause_of_end_.clear();
+    if (cause_of_end_.empty()) cause_of_end_ = directive_against_provisional();
+    if (cause_of_end_.empty() || state_.keeper.is_busy() || ring.is_switching()) return;
+    log_notice("{}, so all nodes will coordinate", std::exchange(cause_of_end_, {}));
+    state_.keeper.propose({.kind = RingStep::Kind::end_provisional});
 }
 
 /// Prefers a spare that is alive to one that is suspect. Returns null if all that fit are down.

@@ -6,7 +6,9 @@
 
 #include <atomic>
 #include <functional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/io/repeated_warning.h"
@@ -32,6 +34,8 @@ class RingDriver {
 
     void drain() { draining_ = true; }
     void set_coordinators(Coordinators coordinators);
+    /// Lets all nodes of a provisional ring coordinate. `cause` is a clause for the log.
+    void end_provisional(std::string cause) { cause_of_end_ = std::move(cause); }
     void make_primary(NodeId id);
 
     // ---- any thread
@@ -50,6 +54,8 @@ class RingDriver {
     void promote_spare();
     void request_switch_for_sentinel();
     void switch_if_wanted();
+    std::string_view directive_against_provisional() const;
+    void end_provisional_if_wanted();
     void poll_levels();
     bool stop_stranded_move(const RingState& ring);
     void check_level_directive(const RingState& ring);
@@ -66,6 +72,7 @@ class RingDriver {
     TombstoneLimit tombstone_limit_{cluster_};
     RepeatedWarning tombstones_stay_{state_.clock};
     std::atomic<bool> draining_{false};
+    std::string cause_of_end_;  // of an end_provisional() that has yet to be proposed
     // Since when nobody here knows the node that the ring's move is for, and in which epoch.
     int64_t unknown_since_ms_ = 0;
     uint64_t unknown_in_epoch_ = 0;

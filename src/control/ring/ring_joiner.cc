@@ -105,8 +105,11 @@ void RingJoiner::found_if_alone() {
 }
 
 Result<void> RingJoiner::found_cluster() {
+    Coordinators coordinators = state_.settings.coordinators;
+    if (coordinators == Coordinators::automatic && cluster_.founds_provisional_ring)
+        coordinators = Coordinators::provisional;
     const auto founded = state_.keeper.agreement().found(
-        state_.settings.self, state_.settings.replication_factor, state_.settings.coordinators,
+        state_.settings.self, state_.settings.replication_factor, coordinators,
         state_.settings.is_linearizable, state_.keeper.numbering());
     if (!founded) {
         log_warning("The ring can't be created: {}", founded.error().message);
@@ -318,6 +321,9 @@ void RingJoiner::propose_admission(RingStep step) {
     step.of_epoch = ring.epoch;
     step.may_be_spare = state_.links.version(joiner) >= bus_since::kSpares &&
                         state_.member_older_than(bus_since::kSpares) == nullptr;
+    step.may_be_provisional = state_.links.version(joiner) >= bus_since::kProvisional;
+    if (!step.may_be_provisional && ring.mode() == RingMode::provisional)
+        log_notice("Node {} runs an older release, so all nodes will coordinate", node_name(joiner));
     state_.keeper.propose(step);
     const std::string place =
         step.kind == RingStep::Kind::replace ? " as a replacement for " + node_name(step.node) : "";

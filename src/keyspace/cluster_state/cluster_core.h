@@ -224,6 +224,8 @@ class ClusterCore {
     std::atomic<DiskState> disk{DiskState::healthy};  // set by node/local/core/disk_health.h
     DeadlineExtensions extensions;
     SwitchRequest switch_request;
+    /// A ring that this node founds under `cluster-coordinators auto` is provisional. Only tests vary it.
+    bool founds_provisional_ring = true;
     ChangedKeys changed_keys;
     PinnedCopies pinned_copies;
     LostRecords lost_records;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "cluster/wire/bus_hello.h"
 #include "commands/errors.h"
@@ -11,6 +12,8 @@ namespace torc {
 namespace {
 
 constexpr int64_t kSwitchTimeouts = 5;
+constexpr std::string_view kNotAgreed =
+    "TRYAGAIN this request needs one coordinator for all keys, and too few nodes have agreed to that yet";
 
 }  // namespace
 
@@ -22,6 +25,8 @@ ModeTraits usable_mode(const PeerLayer& peers) {
     const RingTable& ring = peers.plans.ring();
     ModeTraits mode = ring.traits();
     mode.may_switch = mode.may_switch && allows(bus_since::kSpares);
+    mode.is_provisional =
+        mode.is_provisional && ring.state().members.size() > 1 && allows(bus_since::kSpares);
     mode.has_transactions =
         mode.has_transactions && (ring.state().colocation.is_changing() || allows(bus_since::kTransactions));
     return mode;
@@ -65,11 +70,29 @@ Routed CoordinatorSwitch::wait_for_one_coordinator(const RouteInput& in) {
     if (!pause(in.client)) {
         return in.refuse(peers_.plans.ring().traits().has_one_coordinator
                              ? "TRYAGAIN the keys of this request are on their way to another coordinator"
-                             : "TRYAGAIN this request needs one coordinator for all keys, and too few nodes "
-                               "have agreed to that yet");
+                             : kNotAgreed);
     }
     if (may_switch()) peers_.cluster.switch_request.make(upper_case(in.spec().name));
     united_in_ = {};  // the caller may have seen a part of a handover that this view doesn't show
+    return Routed::wait;
+}
+
+Routed CoordinatorSwitch::wait_for_switch(const RouteInput& in) {
+    if (!peers_.plans.ring().traits().is_provisional) return wait_for_one_coordinator(in);
+    // The previous coordinator carries on until this node has taken over, and a WATCH there would be lost.
+    // But a node that has much to catch up on mustn't hold the command back.
+    const int64_t takeover_until_ms = peers_.clock.now_ms() + peers_.clock.request_timeout_ms();
+    const auto is_over = [this, takeover_until_ms] {
+        const RingTable& ring = peers_.plans.ring();
+        const NodeId self = peers_.cluster.self;
+        if (usable_mode(peers_).is_provisional) return false;
+        if (ring.state().coordinators != Coordinators::one || peers_.clock.now_ms() >= takeover_until_ms)
+            return true;
+        return ring.first_owner(0, peers_.cluster.datacenter) != self ||
+               coordinator_of(peers_.plans.plan(0)) == self;
+    };
+    if (!pause(in.client, is_over)) return in.refuse(kNotAgreed);
+    peers_.cluster.switch_request.make(upper_case(in.spec().name));
     return Routed::wait;
 }
 
@@ -80,11 +103,14 @@ Routed CoordinatorSwitch::wait_for_handover(const RouteInput& in) {
 }
 
 /// Returns false if the command has waited long enough.
-bool CoordinatorSwitch::pause(ClientCore& client) {
+bool CoordinatorSwitch::pause(ClientCore& client, PausedClients::Condition is_over) {
     const int64_t timeout_ms =
         peers_.wait_within_deadline_ms(client, kSwitchTimeouts * peers_.clock.request_timeout_ms());
-    const auto is_over = [this] { return has_one_coordinator() || !is_coming(); };
-    return peers_.paused.pause(client, PauseReason::coordinator, is_over, timeout_ms);
+    return peers_.paused.pause(client, PauseReason::coordinator, std::move(is_over), timeout_ms);
+}
+
+bool CoordinatorSwitch::pause(ClientCore& client) {
+    return pause(client, [this] { return has_one_coordinator() || !is_coming(); });
 }
 
 }  // namespace torc

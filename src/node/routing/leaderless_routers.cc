@@ -38,7 +38,7 @@ Routed LeaderlessRouters::take(Route route, const RouteInput& in, const CommandF
         case Route::written_slot:
             return slots_.route_to_written_slot(in, command.keys);
         case Route::need_one_coordinator:
-            return switch_.wait_for_one_coordinator(in);
+            return switch_.wait_for_switch(in);
         case Route::whole_keyspace:
             return keyless_.route_whole_keyspace(in);
         case Route::flush:

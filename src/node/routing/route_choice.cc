@@ -129,12 +129,20 @@ Route to_coordinators(const RingFacts& ring, const CommandSpec& spec, const Comm
     return keys.writes_several_slots ? Route::need_one_coordinator : Route::written_slot;
 }
 
+/// True if a ring on which all nodes coordinate would switch to one coordinator for this command.
+bool needs_switch(RingFacts ring, const CommandSpec& spec, const CommandFacts& command) {
+    ring.mode = mode_row(RingMode::undecided).traits;
+    return to_coordinators(ring, spec, command) == Route::need_one_coordinator;
+}
+
 }  // namespace
 
 Route choose_route(const RingFacts& ring, const CommandSpec& spec, const CommandFacts& command) {
     if (command.watch_is_lost) return Route::abort;
     if (const std::optional<Route> route = across_shards(ring, spec, command)) return *route;
     if (const std::optional<Route> route = to_leaders(ring, spec, command)) return *route;
+    if (ring.mode.is_provisional && command.is_from_client && needs_switch(ring, spec, command))
+        return Route::need_one_coordinator;
     return to_coordinators(ring, spec, command);
 }
 

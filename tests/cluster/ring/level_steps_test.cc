@@ -250,6 +250,7 @@ TEST(LevelSwitch, OlderReleasesCanReadTheRingAgainOnlyIfTheFirstSwitchIsAborted)
     };
     const RingState begun = switching(leaderless(3), {"a"}, Coordinators::automatic);
     EXPECT_EQ(versions(begun), std::pair(4, 2));
+    EXPECT_EQ(versions(found_ring(7, 3, {1, "dc", "r", 16}, Coordinators::provisional)), std::pair(3, 3));
     EXPECT_EQ(versions(after(begun, step_of(Kind::abort_switch))), std::pair(1, 1));
     EXPECT_EQ(versions(switched(linearizable(1), {}, Coordinators::one)), std::pair(4, 2));
 }

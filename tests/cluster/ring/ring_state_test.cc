@@ -35,13 +35,45 @@ TEST(RingSwitch, NeedsTheAutomaticSettingAndEveryKeyOnEveryNode) {
         EXPECT_EQ(judge_step(ring, {RingStep::Kind::switch_to_one, {}}, {}).kind, StepVerdict::Kind::refused);
 }
 
+TEST(ProvisionalRing, KeepsItsFounderFirstAndEndsWithTheStepThatItDoesNotAllow) {
+    using enum RingStep::Kind;
+    const RingState three = ring_of(3, Coordinators::provisional);
+    EXPECT_EQ(three.mode(), RingMode::provisional);
+    for (const ShardId shard : {0, 500}) EXPECT_EQ(RingTable(three).owners(shard).front(), 1U);
+    EXPECT_EQ(after(three, {.kind = leave, .node = 1}).mode(), RingMode::provisional);
+    EXPECT_EQ(after(three, {.kind = set_replication, .replication_factor = 5}).mode(), RingMode::provisional);
+    for (const RingStep& step : {RingStep{.kind = join, .member = node(4)},
+                                 {.kind = join, .member = {4, "other", "r", 16}},
+                                 {.kind = replace, .member = node(4), .node = 2, .may_be_provisional = false},
+                                 {.kind = set_replication, .replication_factor = 2},
+                                 {.kind = end_provisional}})
+        EXPECT_EQ(judge_step(three, step, {}).next.coordinators, Coordinators::automatic);
+    EXPECT_FALSE(decode_ring(encode_ring(*begin_join(three, node(4)))))
+        << "a sharded ring can't be provisional";
+}
+
+TEST(ProvisionalRing, ALateRequestToEndItLeavesTheSwitchAlone) {
+    const RingState switched =
+        after(ring_of(3, Coordinators::provisional), {.kind = RingStep::Kind::switch_to_one, .node = 2});
+    EXPECT_EQ(RingTable(switched).owners(0).front(), 2U);
+    EXPECT_EQ(judge_step(switched, {.kind = RingStep::Kind::end_provisional}, {}).kind,
+              StepVerdict::Kind::done);
+}
+
+TEST(ProvisionalRing, LeavesNodesOfDifferentWeightsTheirOwnTokens) {
+    const RingStep heavy{.kind = RingStep::Kind::join, .member = {2, "dc", "r", 64}};
+    EXPECT_EQ(after(ring_of(1, Coordinators::provisional), heavy).tokens,
+              after(ring_of(1, Coordinators::automatic), heavy).tokens);
+}
+
 TEST(RingModes, FollowFromTheSettingAndTheOwners) {
     using enum RingMode;
     EXPECT_EQ(RingState().mode(), one) << "a node without a ring is alone";
     for (const auto& [setting, of_three, of_four] : {std::tuple(Coordinators::automatic, undecided, sharded),
                                                      {Coordinators::one, one, one},
                                                      {Coordinators::all, all, all},
-                                                     {Coordinators::grown, undecided, grown}}) {
+                                                     {Coordinators::grown, undecided, grown},
+                                                     {Coordinators::provisional, provisional, sharded}}) {
         EXPECT_EQ(ring_of(3, setting).mode(), of_three);
         EXPECT_EQ(ring_of(4, setting).mode(), of_four);
     }

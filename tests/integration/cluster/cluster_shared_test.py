@@ -147,7 +147,8 @@ class Shared(EndingTestCase):
 
 class NoLoop(EndingTestCase):
     def test_former_coordinators_do_not_report_a_clients_own_writes(self):
-        cluster, own, others = default_cluster(SERVER, self.enterContext(Workplace("noloop")), *PATIENT)
+        cluster, own, others = default_cluster(SERVER, self.enterContext(Workplace("noloop")), *PATIENT,
+                                               provisional=False)
         self.addCleanup(cluster.stop)
         keys = [f"own{number}" for number in range(30)]
         client = self.enterContext(own.client(60))

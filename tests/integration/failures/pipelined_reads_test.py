@@ -51,7 +51,7 @@ def freeze_under_load(node, prefix):
 def main():
     answers = collections.Counter()
     with Workplace("pipelined-reads") as root:
-        cluster, node, others = default_cluster(sys.argv[1], root)
+        cluster, node, others = default_cluster(sys.argv[1], root, provisional=False)
         try:
             tag = tag_of(others[0], "key")
             for turn in range(FREEZES):

@@ -18,8 +18,8 @@ namespace route_choice_test {
 using enum Route;
 using Keys = RingFacts::Keys;
 
-constexpr RingMode kModes[] = {RingMode::undecided, RingMode::one, RingMode::sharded, RingMode::grown,
-                               RingMode::all};
+constexpr RingMode kModes[] = {RingMode::undecided, RingMode::one, RingMode::sharded,
+                               RingMode::grown,     RingMode::all, RingMode::provisional};
 
 /// What the ring and the connection add to the words of a command.
 using Circumstances = std::function<void(RingFacts&, CommandFacts&)>;
@@ -29,6 +29,15 @@ struct Row {
     std::string_view line;
     std::array<Route, 5> routes;
     Circumstances circumstances = [](RingFacts&, CommandFacts&) {};
+
+    /// A provisional ring routes as mode `one`, but a client's command switches it as it does an undecided
+    /// one.
+    Route route_in(RingMode mode, const CommandFacts& command) const {
+        if (mode != RingMode::provisional) return routes[static_cast<size_t>(mode)];
+        const bool switches =
+            command.is_from_client && route_in(RingMode::undecided, command) == need_one_coordinator;
+        return switches ? need_one_coordinator : route_in(RingMode::one, command);
+    }
 };
 
 constexpr std::array<Route, 5> always(Route route) {
@@ -79,12 +88,13 @@ void expect_routes(Keys linearizable, const std::vector<Row>& rows) {
         const CommandSpec* const spec = CommandTable::instance().find(words.front());
         ASSERT_NE(spec, nullptr) << row.line;
         for (const RingMode mode : kModes) {
+            if (mode == RingMode::provisional && linearizable != Keys::none) continue;
             RingFacts ring{.mode = mode_row(mode).traits, .linearizable = linearizable};
             ring.has_one_group = linearizable != Keys::none && mode == RingMode::one;
             ring.lacks_keys = ring.mode.has_transactions;
             CommandFacts command = facts_of(table, *spec, words);
             row.circumstances(ring, command);
-            EXPECT_EQ(choose_route(ring, *spec, command), row.routes[static_cast<size_t>(mode)])
+            EXPECT_EQ(choose_route(ring, *spec, command), row.route_in(mode, command))
                 << "row " << number << ", " << row.line << ", in mode " << mode_row(mode).name;
         }
     }

@@ -177,6 +177,17 @@ TEST(Autoscaler, ARingWithOneCoordinatorIsShardedOverItsNewNode) {
     EXPECT_EQ(story.pass(3600), "HN");
 }
 
+TEST(Autoscaler, AProvisionalRingGrowsWhenItsCoordinatorIsBusy) {
+    ScalingRules rules = some_rules();
+    rules.shard = ScalingRules::Shard::no;
+    for (const unsigned nodes : {2U, 3U}) {
+        Story story(nodes, rules);
+        story.status.has_one_coordinator = story.status.is_provisional = true;
+        story.extra_load = 60'000;
+        EXPECT_EQ(story.pass(125), "S");
+    }
+}
+
 TEST(Autoscaler, SparesAreUsedFirstEvenAtMaxNodes) {
     Story story = full_ring_with_one_coordinator();
     story.add();

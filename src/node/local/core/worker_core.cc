@@ -135,6 +135,8 @@ bool WorkerCore::has_what_it_waits_for(ClientCore& client) {
         return node.view->cluster()
             ->level_change_outcome(static_cast<uint64_t>(block.arguments[0]))
             .has_value();
+    if (block.kind == Block::Kind::slot_map)
+        return node.view->cluster()->picture().coordinators != Coordinators::provisional;
     const auto awaits_sync = [&] {
         return node.store->log_enabled() && !node.view->clients().writes_synced(state);
     };

@@ -169,6 +169,7 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
         const bool has_all_keys = client_.worker.run.is_linearizable ? ring.state().has_one_group
                                                                      : ring.traits().has_one_coordinator;
         if (!has_all_keys) return refuse_other_slots(kWalks);
+        if (client_.worker.coordinator->mode().is_provisional) node_.cluster->switch_request.make("script");
         return std::string(client_.worker.coordinator->refusal_of_walk(client_, spec, words));
     }
     std::vector<KeyPosition>& positions = client_.worker.key_positions;
@@ -192,6 +193,9 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     const auto is_with_declared = [&](const KeyPosition& position) {
         return !declared.empty() && ring.slot_of(key_at(position)) == declared.front().slot;
     };
+    if (mode.is_provisional &&
+        (patterns_leave_slot(spec, words) || !std::ranges::all_of(positions, is_with_declared)))
+        node_.cluster->switch_request.make("script");  // the script relies on the one coordinator
     if (ring.traits().has_one_coordinator) return {};
     if (patterns_leave_slot(spec, words) && mode.reaches_other_slots())
         return refuse_other_slots("ERR A BY or GET pattern of SORT names keys of other slots");

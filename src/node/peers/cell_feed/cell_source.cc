@@ -88,6 +88,11 @@ CellSource::CellSource(NodeCore& node, const Functions& functions)
 
 Result<void> CellSource::admits_replica() const {
     if (auto keeps = check_keeps_all_keys(*node_.cluster); !keeps) return keeps;
+    if (node_.cluster->topology()->ring->traits().is_provisional &&
+        node_.cluster->topology()->ring->owners(0).size() > 1) {
+        node_.cluster->switch_request.make_because("A Redis replica needs one coordinator for all slots");
+        return fail(ErrorKind::busy, "the cluster is switching to one coordinator for good");
+    }
     if (!is_copy_in_sync(*node_.cluster) || node_.cluster->topology()->ring->state().colocation.is_changing())
         return fail(ErrorKind::busy, "this node is catching up with the cluster");
     return {};
