@@ -195,15 +195,15 @@ if(TARGET vopr)
   # A node is drained while a partition holds up its quorum reads.
   torc_test(NAME vopr.read_across_drain LABELS sim COMMAND vopr --leases --seed 1642593447)
   # A paused node gets a DBSIZE for shards that a join has taken from it, and that a drain is about to give back.
-  torc_test(NAME vopr.walk_across_two_moves LABELS sim COMMAND vopr --nodes 3 --seed 3141579449)
+  torc_test(NAME vopr.walk_across_two_moves LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 3141579449)
   # A bit flips in the name of a deleted key, and a client reads that key.
-  torc_test(NAME vopr.read_of_lost_tombstone LABELS sim COMMAND vopr --nodes 3 --seed 3141579521)
+  torc_test(NAME vopr.read_of_lost_tombstone LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 3141579521)
   # A paused node resumes with a part of a flush that another node has run in its place.
-  torc_test(NAME vopr.flush_sent_twice LABELS sim COMMAND vopr --nodes 3 --seed 1299202706)
+  torc_test(NAME vopr.flush_sent_twice LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 1299202706)
   # A coordinator misses writes of the other datacenter, whose last member is then drained.
-  torc_test(NAME vopr.last_datacenter_leaves LABELS sim COMMAND vopr --nodes 3 --seed 1590221965)
+  torc_test(NAME vopr.last_datacenter_leaves LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 1590221965)
   # A read meets a record whose key is damaged, beside the sound record that has replaced it.
-  torc_test(NAME vopr.replaced_lost_record LABELS sim COMMAND vopr --nodes 3 --seed 848375402)
+  torc_test(NAME vopr.replaced_lost_record LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 848375402)
   torc_seed_ranges(vopr.three_nodes 500 vopr --nodes 3)
   torc_seed_ranges(vopr.five_nodes 500 vopr --nodes 5)
   torc_seed_ranges(vopr.leases_long 300 vopr --leases)

@@ -69,7 +69,7 @@ struct Setup {
                                    .evicts = has_little_memory,
                                    .threads = threads,
                                    .waits_for_groups = true,
-                                   .is_provisional = true};
+                                   .is_provisional = options.provisional};
         result.directives = {"--cluster-coordinators",
                              has_transactions ? "auto"
                              : is_sharded     ? "all"

@@ -66,8 +66,7 @@ class SimCluster {
         /// Further directives for all machines, and for the machine that founds the cluster.
         std::vector<std::string> directives = {}, founder_directives = {};
         size_t piece_bytes = PieceStream::kPieceBytes;
-        /// True: a new ring is provisional, as on real servers. False: all its nodes coordinate from the
-        /// start.
+        /// True: a new ring is provisional, as on real servers. False: it begins as `undecided`.
         bool is_provisional = false;
     };
     explicit SimCluster(const Options& options);

@@ -35,7 +35,7 @@ class Extras {
         early_reaping = options.early_reaping || reaps_eagerly || (!options.plain && options.seed % 5 == 3);
         workload.deletes_once = early_reaping;
         workload.has_json = !options.plain && options.seed % 4 == 2;
-        has_cluster_client = !options.plain && options.seed % 13 < 6;
+        has_cluster_client = options.provisional && !options.plain && options.seed % 13 < 6;
         if (options.plain || rng_.one_in(4)) return;
         workload.once_clients = 1;
         more_faults = true;
@@ -94,25 +94,21 @@ class Trial {
           always_sync_(rng_.one_in(2)),
           only_deaths_(options.faults && rng_.one_in(4) && options.nodes <= 3),
           short_horizon_(rng_.one_in(3) && !extras_.early_reaping),
-          cluster_({options.seed,
-                    always_sync_,
-                    short_horizon_ ? 3 : 86400,
-                    options.verbose,
-                    extras_.datacenters,
-                    extras_.sloppy_quorum,
-                    extras_.little_memory,
-                    extras_.fewer_copies,
-                    4,
-                    extras_.threads,
-                    extras_.one_coordinator,
-                    extras_.early_reaping && !extras_.reaps_eagerly,
-                    extras_.reaps_eagerly,
-                    !extras_.workload.has_json,
-                    false,
-                    extras_.directives(),
-                    {},
-                    PieceStream::kPieceBytes,
-                    /*is_provisional=*/!options.plain}),
+          cluster_({.seed = options.seed,
+                    .always_sync = always_sync_,
+                    .horizon_seconds = short_horizon_ ? 3 : 86400,
+                    .verbose = options.verbose,
+                    .datacenters = extras_.datacenters,
+                    .sloppy_quorum = extras_.sloppy_quorum,
+                    .evicts = extras_.little_memory,
+                    .fewer_copies = extras_.fewer_copies,
+                    .threads = extras_.threads,
+                    .one_coordinator = extras_.one_coordinator,
+                    .early_reaping = extras_.early_reaping && !extras_.reaps_eagerly,
+                    .reaps_eagerly = extras_.reaps_eagerly,
+                    .varies_paging = !extras_.workload.has_json,
+                    .directives = extras_.directives(),
+                    .is_provisional = options.provisional && !options.plain}),
           workload_(cluster_, extras_.workload, rng_.next()),
           nemesis_(cluster_, workload_.calm,
                    {.always_sync = always_sync_,

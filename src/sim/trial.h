@@ -29,6 +29,7 @@ struct TrialOptions {
     bool stalls = false;         // Nemesis::Options::stalls
     bool sharded = false;        // whatever the seed; only for sim/linearizable_trial.h
     bool transactions = false;   // likewise: more nodes than copies, and keys without hash tags
+    bool provisional = true;     // false: all nodes of the new ring coordinate; always so with `plain`
     bool finale = true;  // see Nemesis::step_finale(); never with `plain`
 };
 

@@ -1,11 +1,12 @@
 // The simulator's command line:
 //
-//   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain] [--no-finale] [--early-reaping] [--stalls]
-//   vopr --seeds A..B [--jobs 2] [--first] [--for 60]
+//   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain] [--no-finale] [--early-reaping]
+//   [--stalls] vopr --seeds A..B [--jobs 2] [--first] [--for 60]
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
 //   vopr --commit-seeds N ...                   as --seeds, with N seeds that the build's commit chooses
 //   ... --nodes N                               starts with N machines, 3 to 5
+//   ... --no-provisional                        all nodes of the new ring coordinate
 //   ... --linearizable | --strict [--sharded]   checks histories for linearizability, at that level
 //   ... --linearizable --transactions           the same with cross-shard transactions
 //   ... --transactions                          cross-shard transactions on leaderless keys
@@ -96,6 +97,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     line.flag("--no-faults", arguments.trial.faults, false);
     line.flag("--plain", arguments.trial.plain);
     line.flag("--no-finale", arguments.trial.finale, false);
+    line.flag("--no-provisional", arguments.trial.provisional, false);
     line.flag("--early-reaping", arguments.trial.early_reaping);
     line.flag("--stalls", arguments.trial.stalls);
     line.flag("--linearizable", [&] { arguments.level = CheckedLevel::linearizable; });
@@ -152,17 +154,19 @@ void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<
     const TrialOptions& options = arguments.trial;
     std::string text = fmt::format("seed {} FAILED\n", seed);
     for (size_t i = 0; i < wrong.size() && i < 20; ++i) text += "  " + wrong[i] + "\n";
-    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{}{}{}{} --verbose\n", seed, options.seconds,
-                        options.nodes == 0 ? "" : fmt::format(" --nodes {}", options.nodes),
-                        arguments.attacks_leases                   ? " --leases"
-                        : !arguments.level                         ? ""
+    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{}{}{}{}{} --verbose\n", seed,
+                        options.seconds, options.nodes == 0 ? "" : fmt::format(" --nodes {}", options.nodes),
+                        arguments.attacks_leases                  ? " --leases"
+                        : !arguments.level                        ? ""
                         : arguments.level == CheckedLevel::quorum ? ""
                         : arguments.level == CheckedLevel::strict ? " --strict"
-                                                                   : " --linearizable",
-                        options.transactions ? " --transactions" : options.sharded ? " --sharded" : "",
+                                                                  : " --linearizable",
+                        options.transactions ? " --transactions"
+                        : options.sharded    ? " --sharded"
+                                             : "",
                         options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
-                        options.finale ? "" : " --no-finale", options.early_reaping ? " --early-reaping" : "",
-                        options.stalls ? " --stalls" : "",
+                        options.finale ? "" : " --no-finale", options.provisional ? "" : " --no-provisional",
+                        options.early_reaping ? " --early-reaping" : "", options.stalls ? " --stalls" : "",
                         arguments.mutant.empty() ? "" : " --mutant " + arguments.mutant);
     fmt::print("{}", text);
     std::fflush(stdout);
@@ -253,11 +257,12 @@ void print_checked_histories(const Totals& totals, CheckedLevel level) {
 int run(int argc, char** argv) {
     Arguments arguments;
     if (!parse(argc, argv, arguments)) {
-        fmt::print(stderr,
-                   "usage: vopr --seed N | --seeds A..B | --commit-seeds N [--jobs J] [--seconds S] [--for S]\n"
-                   "            [--verbose] [--log] [--no-faults] [--no-finale]\n"
-                   "            [--nodes 3..5] [--plain] [--early-reaping] [--stalls], or --leases,\n"
-                   "            or --linearizable | --strict [--sharded], or [--linearizable] --transactions\n");
+        fmt::print(
+            stderr,
+            "usage: vopr --seed N | --seeds A..B | --commit-seeds N [--jobs J] [--seconds S] [--for S]\n"
+            "            [--verbose] [--log] [--no-faults] [--no-finale] [--no-provisional]\n"
+            "            [--nodes 3..5] [--plain] [--early-reaping] [--stalls], or --leases,\n"
+            "            or --linearizable | --strict [--sharded], or [--linearizable] --transactions\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);

@@ -38,8 +38,8 @@ INSTANTIATE_TEST_SUITE_P(Kept, Trials,
 class LaterTrials : public Trials {};
 
 TEST_P(LaterTrials, ASeedThatFoundSomethingIsGood) {
-    EXPECT_EQ(judged(run_trial({.seed = GetParam(), .finale = false})), "")
-        << "replay: vopr --no-finale --seed " << GetParam();
+    EXPECT_EQ(judged(run_trial({.seed = GetParam(), .provisional = false, .finale = false})), "")
+        << "replay: vopr --no-provisional --no-finale --seed " << GetParam();
 }
 INSTANTIATE_TEST_SUITE_P(Kept, LaterTrials,
                          testing::Values(1042,     // dropped what others were to keep by then

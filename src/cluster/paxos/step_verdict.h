@@ -30,8 +30,8 @@ struct WishMemory {
     void note(const RingState& ring, const RingStep& step);
 };
 
-/// May take a while: a join searches for tokens. A step that a provisional ring doesn't allow ends that mode
-/// too.
+/// A step that a provisional ring doesn't allow also ends that mode.
+/// May take a while: a join searches for tokens.
 StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMemory& memory);
 
 /// Who decides about the ring after this one: its members, but not one whose own arrival is under way. The

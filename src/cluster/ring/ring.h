@@ -91,16 +91,14 @@ std::string_view move_kind_name(RingMove::Kind kind);
 /// Which nodes coordinate. The values are those of the ring's encoding.
 enum class Coordinators : uint8_t {
     /// As `all`, until a command needs several slots. The ring then switches to `one` if it can, and
-    /// otherwise
-    /// runs the command as a transaction.
+    /// otherwise runs the command as a transaction.
     automatic = 0,
     /// If every owner holds every shard, all shards name their owners in one order. The first owner then
     /// coordinates all keys, so a command may name any of them.
     one = 1,
     all = 2,  // each node coordinates its share
     /// `automatic`, on a ring that has been sharded after it had one coordinator. It still looks like one
-    /// server
-    /// to subscribers, and counts no fallback replicas.
+    /// server to subscribers, and counts no fallback replicas.
     grown = 3,
     /// `automatic` on a new ring. It has one coordinator until it switches to `one`, or something needs all
     /// nodes to coordinate and makes it `automatic`. No ring becomes provisional again.

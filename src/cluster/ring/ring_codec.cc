@@ -2,15 +2,17 @@
 //
 //   u8 format, u64 cluster_id, u64 epoch, u8 replication_factor
 //   format 2, for a ring that lets one node coordinate all shards; what comes is the same
-//   format 3, for spares, Coordinators::all, grown or provisional, has a u8 Coordinators right after the
-//   format format 4, for a ring that has used linearizable keys, is format 3 with the last two lines format
-//   5, for a ring that has swapped databases, is format 4 followed by DatabaseNumbers, the next swap and the
-//   last one. A swap is u8 0 for none, or u8 1, u8 first, u8 second, u64 node, u64 epoch format 6, for a ring
-//   that has used co-location, is format 5 followed by Colocation u16 members: { u64 id, u16 vnodes, u8
-//   length, datacenter, u8 length, rack }, by ascending id tokens: u32 count, { u16 shard, u8 member }, by
-//   (shard, owner) u8 kind of move, 0 for none: { u64 subject, u64 replaced, tokens }; set_factor adds a u8
-//   factor u32 barred: { u64 id }, ascending u8 flags, u64 groups_since, i64 released_ms, prefixes; with
-//   kHasSwitch also u8 Coordinators and prefixes prefixes: u8 count, { u16 length, bytes }, ascending
+//   format 3, for spares or Coordinators from `all` on, has a u8 Coordinators right after the format
+//   format 4, for a ring that has used linearizable keys, is format 3 with the last two lines
+//   format 5, for a ring that has swapped databases, is format 4 followed by DatabaseNumbers, the next swap
+//   and the last one. A swap is u8 0 for none, or u8 1, u8 first, u8 second, u64 node, u64 epoch
+//   format 6, for a ring that has used co-location, is format 5 followed by Colocation
+//   u16 members: { u64 id, u16 vnodes, u8 length, datacenter, u8 length, rack }, by ascending id
+//   tokens: u32 count, { u16 shard, u8 member }, by (shard, owner)
+//   u8 kind of move, 0 for none: { u64 subject, u64 replaced, tokens }; set_factor adds a u8 factor
+//   u32 barred: { u64 id }, ascending
+//   u8 flags, u64 groups_since, i64 released_ms, prefixes; with kHasSwitch also u8 Coordinators and prefixes
+//   prefixes: u8 count, { u16 length, bytes }, ascending
 #include <algorithm>
 #include <utility>
 

@@ -79,7 +79,7 @@ void write_cluster_state(const ClusterMap& map, bool has_quorum, const ClusterFi
     for (const ShownRange& range : map.ranges()) {
         assigned += slots_in(range.slots);
         masters.insert(range.master->id);
-        // A client that goes on to read the slot map ends that mode, and finds these nodes as primaries.
+        // A client that reads a provisional ring's slot map finds these nodes as primaries too.
         if (picture.coordinators == Coordinators::provisional)
             for (const ClusterNode* replica : range.replicas)
                 if (replica->liveness == Liveness::alive) masters.insert(replica->id);

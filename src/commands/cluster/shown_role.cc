@@ -12,8 +12,8 @@ namespace {
 
 /// Returns the node that CLUSTER NODES lists this one as a replica of, or null.
 const ClusterNode* primary_in_slot_map(const ClusterPicture& picture) {
-    if (picture.coordinators == Coordinators::provisional)
-        return nullptr;  // CLUSTER NODES would end that mode
+    // CLUSTER NODES would end that mode, and list this node as a primary.
+    if (picture.coordinators == Coordinators::provisional) return nullptr;
     const ClusterMap map(picture);
     const ClusterNode* const primary = map.only_master();
     if (primary == nullptr) return nullptr;

@@ -17,8 +17,8 @@
 namespace torc {
 
 /// The traits of the ring's mode. A node that is configured with `cluster-coordinators all`, or has a peer of
-/// an older release, starts neither a switch nor a transaction. Nor does a node that is alone in its ring
-/// switch.
+/// an older release, starts neither a switch nor a transaction. A provisional ring of one node
+/// doesn't switch either.
 ModeTraits usable_mode(const PeerLayer& peers);
 
 class CoordinatorSwitch {
@@ -32,8 +32,7 @@ class CoordinatorSwitch {
     /// For a command that needs several slots while they have different coordinators. Returns Routed::wait,
     /// or refuses it with CROSSSLOT or TRYAGAIN.
     Routed wait_for_one_coordinator(const RouteInput& in);
-    /// The same for Route::need_one_coordinator, which a provisional ring takes too: its coordinator must
-    /// last.
+    /// The same for Route::need_one_coordinator. On a provisional ring it waits for the mode `one`.
     Routed wait_for_switch(const RouteInput& in);
     /// For a command that may touch any key, on a ring with one coordinator. Returns Routed::wait during a
     /// handover, and else Routed::here. A handover that is stuck holds such commands back only once.

@@ -105,8 +105,8 @@ std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& r
                               const Measure& measure) {
     const double threshold = rules.*measure.threshold;
     const Spread spread(status, measure);
-    const bool will_share_load =
-        !status.has_one_coordinator || (status.is_provisional && members_of(status) > 1);
+    const bool shards_by_itself = status.is_provisional && members_of(status) > 1;
+    const bool will_share_load = !status.has_one_coordinator || shards_by_itself;
     if (members_of(status) < status.replicas && !(will_share_load && measure.is_load()))
         return "load is high, but a new node would only hold another copy of all keys. Add nodes up to the "
                "replication factor, or lower it";
@@ -114,7 +114,7 @@ std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& r
     if (const double share = status.*measure.slot_share; share > 0.5 && spread.max * share > threshold)
         return "load is high, but one slot alone exceeds the threshold, so a new node would not help. Find "
                "it with CLUSTER SLOT-STATS and split its keys, or use larger machines";
-    if (status.is_provisional && members_of(status) > 1) return "";  // its coordinator is no hot spot
+    if (shards_by_itself) return "";  // its coordinator is no hot spot
     if (status.has_one_coordinator) {
         const std::string why = why_not_to_shard(status, rules);
         return why.empty() ? ""

@@ -42,7 +42,7 @@ def run(*command, timeout=60, **environment):
 class StockClients(EndingTestCase):
     def setUp(self):
         self.workplace = Workplace("clients")
-        self.cluster = Cluster(SERVER, self.workplace.root, PATIENT).form(3)
+        self.cluster = Cluster(SERVER, self.workplace.root, PATIENT, provisional=True).form(3)
         self.nodes = self.cluster.nodes
         self.port = str(self.nodes[0].port)
 

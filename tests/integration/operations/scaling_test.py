@@ -90,7 +90,7 @@ def starved(root, ended):
 
 
 def run(words, root):
-    cluster = Cluster(words.server, root, PATIENT).form(3)
+    cluster = Cluster(words.server, root, PATIENT, provisional=True).form(3)
     first = cluster.nodes[0]
     configure(cluster, ["grow-load 150", "max-nodes 5"])
 
