@@ -1,7 +1,8 @@
 // The simulator's command line:
 //
 //   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain] [--no-finale] [--early-reaping]
-//   [--stalls] vopr --seeds A..B [--jobs 2] [--first] [--for 60]
+//                 [--stalls]
+//   vopr --seeds A..B [--jobs 2] [--first] [--for 60]
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
 //   vopr --commit-seeds N ...                   as --seeds, with N seeds that the build's commit chooses
