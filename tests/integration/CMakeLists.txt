@@ -237,7 +237,7 @@ foreach(commit 3237240 3a1253d 2e24f33)
 endforeach()
 set(fourth_server ${CMAKE_SOURCE_DIR}/build/releases/5d80c73f/torc-server)
 torc_test(FULL NAME process.upgrade_from_5d80c73f LABELS process TIMEOUT 600 COMMAND ${python} ${here}/releases/upgrade_test.py ${fourth_server} ${server}
-  with_a_password on_several_hosts with_nodes_joining with_linearizable_keys)
+  with_a_password on_several_hosts with_nodes_joining joining_a_new_ring with_linearizable_keys)
 torc_test(FULL NAME process.upgrade_faults_5d80c73f LABELS process TIMEOUT 900 COMMAND ${python} ${here}/failures/upgrade_faults_test.py ${fourth_server} ${server})
 set(sorted_set_upgrade ${python} ${here}/releases/sorted_set_upgrade_test.py)
 torc_test(FULL NAME process.upgrade_sorted_sets_3a1253d LABELS process TIMEOUT 200 COMMAND ${sorted_set_upgrade} ${CMAKE_SOURCE_DIR}/build/releases/3a1253d/torc-server ${server} ${tool} Directories)

@@ -68,7 +68,7 @@ TEST(AgreementState, FlippedBitsAndRandomBytesNeverBreakTheReader) {
 
 TEST(AgreementState, ANewerVersionIsRefusedWithARemedy) {
     std::string bytes = encode_agreement_state({});
-    bytes[0] = 3;
+    bytes[0] = 4;
     const auto decoded = decode_agreement_state(bytes);
     ASSERT_FALSE(decoded);
     EXPECT_EQ(decoded.error().kind, ErrorKind::refused);

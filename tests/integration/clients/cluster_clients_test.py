@@ -23,7 +23,7 @@ import redis.cluster
 
 import cluster_handshakes
 from harness.cases import EndingTestCase
-from harness.cluster import PATIENT, Cluster
+from harness.cluster import PATIENT, Cluster, end_provisional
 from harness.node import Workplace
 from harness.wait import wait_for
 
@@ -50,7 +50,13 @@ class StockClients(EndingTestCase):
         self.cluster.check_alive()
         self.cluster.stop()
 
+    def let_all_nodes_coordinate(self):
+        """For the tests that have no cluster client to do so."""
+        end_provisional(self.nodes[0])
+        self.cluster.wait_settled()
+
     def test_a_message_reaches_who_listens_on_any_node(self):
+        self.let_all_nodes_coordinate()
         clients = [redis.Redis(port=node.port) for node in self.nodes]
         listeners = [client.pubsub(ignore_subscribe_messages=True) for client in clients]
         for listener in listeners:
@@ -221,6 +227,7 @@ class StockClients(EndingTestCase):
 
     def test_scope_of_nodes(self):
         """With cluster-keyspace-scope node each key is seen once by who asks all nodes and adds up."""
+        self.let_all_nodes_coordinate()
         keys = {f"k{i}" for i in range(500)}
         with self.nodes[0].client() as client:
             self.assertEqual(client.pipeline([("SET", key, "v") for key in keys]), [b"OK"] * 500)

@@ -177,6 +177,22 @@ def with_nodes_joining(cluster, old, new):
     check_refused(cluster, NO_PASSWORD if had_keys else OLD_REFUSAL, binary=old)
 
 
+def joining_a_new_ring(cluster, old, new):
+    """The earlier release can't read a provisional ring, so its admission ends that mode."""
+    secret = ("--cluster-secret", "secret")
+    cluster.binary, cluster.provisional = new, True
+    for _ in range(2):
+        cluster.add(*secret)
+    cluster.wait_settled()
+    cluster.nodes[0].call("SET", "key", "value")
+    assert cluster.nodes[0].ring()["mode"] == b"provisional"
+    cluster.binary = old
+    joiner = cluster.add(*secret)
+    cluster.wait_settled()
+    assert cluster.nodes[0].ring()["mode"] == b"undecided"
+    assert joiner.call("GET", "key") == b"value"
+
+
 def with_linearizable_keys(cluster, old, new):
     """Runs only when it is named, since it needs release 2e24f33 or a later one."""
     cluster.add("--cluster-linearizable", "yes")
@@ -185,7 +201,7 @@ def with_linearizable_keys(cluster, old, new):
 
 def main():
     old, new, *chosen = sys.argv[1:]
-    usual = (with_a_password, on_several_hosts, with_nodes_joining)
+    usual = (with_a_password, on_several_hosts, with_nodes_joining, joining_a_new_ring)
     scenarios = {one.__name__: one for one in (*usual, with_linearizable_keys)}
     for name in chosen or [one.__name__ for one in usual]:
         print(name, flush=True)
