@@ -33,8 +33,8 @@ struct ControlSettings {
     uint16_t cluster_client_port = 0;  // as announced; 0: none
     uint16_t sentinel_port = 0;        // as announced; 0: none
     uint64_t random_seed = 0;
-    std::shared_ptr<LevelHost> level_host;       // required
-    std::function<void()> check_disk = nullptr;  // updates ClusterCore::disk
+    std::shared_ptr<LevelHost> level_host;        // required
+    std::function<void()> check_disk = nullptr;   // updates ClusterCore::disk
     std::function<bool()> evicts_keys = nullptr;  // by the present `maxmemory` and its policy
 };
 

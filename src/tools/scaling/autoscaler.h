@@ -67,7 +67,7 @@ struct ScalingStatus {
     unsigned replicas = 3;
     bool has_one_coordinator = false;
     bool is_provisional = false;  // the one coordinator ends by itself with a node beyond the replicas
-    bool has_grown = false;  // the ring had one coordinator, and may return to one when it shrinks
+    bool has_grown = false;       // the ring had one coordinator, and may return to one when it shrinks
     /// The largest shares that one slot has of the keys and of the commands' time. They are 0 if unknown.
     double slot_share_of_keys = 0, slot_share_of_load = 0;
     bool moving = false;  // a ring change is in progress
