@@ -67,12 +67,12 @@ void reply_move(ReplyWriter& reply, const ClusterMove& move, int64_t now_ms) {
     reply_field(reply, "seconds", std::max<int64_t>(now_ms - move.started_ms, 0) / 1000);
 }
 
-void reply_coordinators(ReplyWriter& reply, const ClusterPicture& picture) {
-    const bool wants_one = picture.coordinators == Coordinators::one;
-    reply_field(reply, "coordinators",
-                picture.has_one_coordinator ? "one"
-                : wants_one                 ? "one, once it can"
-                                            : "all");
+/// Scripts such as the Helm chart's take "one" to mean that they needn't ask for it.
+std::string_view coordinators_of(const ClusterPicture& picture) {
+    const bool has_several_nodes = std::ranges::count_if(picture.nodes, &ClusterNode::in_ring) > 1;
+    if (picture.coordinators == Coordinators::provisional && has_several_nodes) return "one, provisionally";
+    if (picture.has_one_coordinator) return "one";
+    return picture.coordinators == Coordinators::one ? "one, once it can" : "all";
 }
 
 /// The fields that follow `move`, so that the earlier ones keep their places.
@@ -104,7 +104,7 @@ void ring(Call& call, ClusterView& view) {
     reply_field(reply, "cluster-id", fmt::format("{:016x}", picture.cluster_id));
     reply_field(reply, "epoch", picture.epoch);
     reply_field(reply, "replication-factor", picture.replication_factor);
-    reply_coordinators(reply, picture);
+    reply_field(reply, "coordinators", coordinators_of(picture));
     reply_field(reply, "balance", fmt::format("{:.3f}", balance_of(picture, shares)));
     reply.bulk("members");
     reply.array(shares.size());

@@ -105,16 +105,13 @@ std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& r
                               const Measure& measure) {
     const double threshold = rules.*measure.threshold;
     const Spread spread(status, measure);
-    const bool shards_by_itself = status.is_provisional && members_of(status) > 1;
-    const bool will_share_load = !status.has_one_coordinator || shards_by_itself;
-    if (members_of(status) < status.replicas && !(will_share_load && measure.is_load()))
+    if (members_of(status) < status.replicas && (status.has_one_coordinator || !measure.is_load()))
         return "load is high, but a new node would only hold another copy of all keys. Add nodes up to the "
                "replication factor, or lower it";
     // Sharding still pays if it can take most of the load away from the slot's node.
     if (const double share = status.*measure.slot_share; share > 0.5 && spread.max * share > threshold)
         return "load is high, but one slot alone exceeds the threshold, so a new node would not help. Find "
                "it with CLUSTER SLOT-STATS and split its keys, or use larger machines";
-    if (shards_by_itself) return "";  // its coordinator is no hot spot
     if (status.has_one_coordinator) {
         const std::string why = why_not_to_shard(status, rules);
         return why.empty() ? ""
@@ -122,7 +119,8 @@ std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& r
                              "not be sharded: " +
                                  why;
     }
-    if (is_hot_spot(status, measure, threshold))
+    // The coordinator of a provisional ring is no hot spot, since growth shards that ring.
+    if (!status.is_provisional && is_hot_spot(status, measure, threshold))
         return fmt::format(
             "load is high on {}, but other nodes have room, so a new one would not help. Look for hot or "
             "large keys and hash tags, and spread the clients over the nodes",

@@ -66,7 +66,7 @@ struct ScalingStatus {
     std::vector<ScalingNode> nodes;
     unsigned replicas = 3;
     bool has_one_coordinator = false;
-    bool is_provisional = false;  // the one coordinator ends by itself with a node beyond the replicas
+    bool is_provisional = false;  // with several nodes, that doesn't count as one coordinator
     bool has_grown = false;       // the ring had one coordinator, and may return to one when it shrinks
     /// The largest shares that one slot has of the keys and of the commands' time. They are 0 if unknown.
     double slot_share_of_keys = 0, slot_share_of_load = 0;

@@ -73,6 +73,7 @@ class NewCluster(ServersCase):
         self.run_program(TOOL, "export", self.root / "all.rdb", "--from", f"127.0.0.1:{first.port}")
         self.run_program("redis-cli", "-p", second.port, "--rdb", self.root / "cli.rdb")
         self.assertTrue((self.root / "all.rdb").exists() and (self.root / "cli.rdb").exists())
+        self.assertEqual(first.ring()["coordinators"], b"one, provisionally")
         self.assertIn(b"cluster_size:3", first.call("CLUSTER", "INFO"))
         time.sleep(0.5)
         self.expect_mode(cluster, "provisional")

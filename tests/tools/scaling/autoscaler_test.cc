@@ -182,7 +182,7 @@ TEST(Autoscaler, AProvisionalRingGrowsWhenItsCoordinatorIsBusy) {
     rules.shard = ScalingRules::Shard::no;
     for (const unsigned nodes : {2U, 3U}) {
         Story story(nodes, rules);
-        story.status.has_one_coordinator = story.status.is_provisional = true;
+        story.status.is_provisional = true;
         story.extra_load = 60'000;
         EXPECT_EQ(story.pass(125), "S");
     }
