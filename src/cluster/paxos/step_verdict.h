@@ -30,6 +30,7 @@ struct WishMemory {
     void note(const RingState& ring, const RingStep& step);
 };
 
+/// A step that a provisional ring doesn't allow also ends that mode.
 /// May take a while: a join searches for tokens.
 StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMemory& memory);
 

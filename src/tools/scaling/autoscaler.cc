@@ -119,7 +119,8 @@ std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& r
                              "not be sharded: " +
                                  why;
     }
-    if (is_hot_spot(status, measure, threshold))
+    // The coordinator of a provisional ring is no hot spot, since growth shards that ring.
+    if (!status.is_provisional && is_hot_spot(status, measure, threshold))
         return fmt::format(
             "load is high on {}, but other nodes have room, so a new one would not help. Look for hot or "
             "large keys and hash tags, and spread the clients over the nodes",
