@@ -160,6 +160,95 @@ TEST_F(SubscribersOfOnePort, AllNodesHearTheMessagesOfOneNodeInOrder) {
     EXPECT_EQ(read(listeners[2]), heard_locally);
 }
 
+class EventsOfAShardedRing : public SubscribersFixture {
+  protected:
+    static constexpr size_t kKeys = 200;
+
+    EventsOfAShardedRing() : SubscribersFixture(5, {}) {}
+
+    void write_keys(const std::string& options = "") {
+        std::vector<std::string> commands;
+        for (size_t key = 0; key < kKeys; ++key)
+            commands.push_back("SET k" + std::to_string(key) + " v " + options);
+        ask(connect(0), commands);
+        cluster_.run_for(2 * kS);
+    }
+
+    const std::string subscribe_ = "SUBSCRIBE __keyevent@0__:set";
+};
+
+TEST_F(EventsOfAShardedRing, ALoneSubscriberHearsEachExpiryOnce) {
+    for (unsigned machine = 0; machine < 5; ++machine) {
+        const Connection client = connect(machine);
+        ask(client, {"CONFIG SET notify-keyspace-events Ex", "PSUBSCRIBE __keyevent@*__:expired"});
+        write_keys("PX 100");
+        EXPECT_EQ(take_messages({client}), kKeys);
+        disconnect(client);
+    }
+}
+
+TEST_F(EventsOfAShardedRing, SubscribersOnSomeNodesEachHearAllEvents) {
+    const std::vector<Connection> clients = {connect(0), connect(1), connect(1), connect(2), connect(3)};
+    for (const Connection& client : clients) ask(client, {subscribe_});
+    write_keys();
+    for (const Connection& client : clients) EXPECT_EQ(take_messages({client}), kKeys);
+}
+
+TEST_F(EventsOfAShardedRing, ClusterClientsHearEachEventOnce) {
+    const auto first = on_each_node(subscribe_), second = on_each_node(subscribe_);
+    const Connection plain = connect(3);
+    ask(plain, {"PSUBSCRIBE __keyspace@0__:*"});
+    write_keys();
+    EXPECT_EQ(take_messages(first), kKeys);
+    EXPECT_EQ(take_messages(second), kKeys);
+    EXPECT_EQ(take_messages({plain}), kKeys);
+    EXPECT_EQ(ask(0, "PUBSUB NUMSUB __keyevent@0__:set"), "*2\r\n" + bulk("__keyevent@0__:set") + ":2\r\n");
+}
+
+TEST_F(EventsOfAShardedRing, AClusterClientHearsEachEventOnceWhileItLacksConnections) {
+    std::vector<Connection> client = on_each_node(subscribe_);
+    form(6);
+    for (; !client.empty(); client.pop_back()) {
+        write_keys();
+        EXPECT_EQ(take_messages(client), kKeys) << "with " << client.size() << " connections";
+        disconnect(client.back());
+        cluster_.run_for(20 * kMs);
+    }
+}
+
+TEST_F(EventsOfAShardedRing, SubscribersOnAllLiveNodesShareTheEventsOnlyUntilTheLastNodeReturns) {
+    cluster_.crash(4);
+    std::vector<Connection> client;
+    for (unsigned machine = 0; machine < 4; ++machine)
+        ask(client.emplace_back(connect(machine)), {subscribe_});
+    cluster_.run_for(10 * kS);
+    write_keys();
+    EXPECT_EQ(take_messages(client), kKeys);
+
+    ASSERT_TRUE(cluster_.start(4));
+    cluster_.run_for(15 * kS);
+    write_keys();
+    EXPECT_EQ(take_messages(client), 4 * kKeys);
+}
+
+TEST_F(EventsOfAShardedRing, TheScopeNodeKeepsEventsOnTheirNode) {
+    on_each_node("CONFIG SET cluster-keyspace-scope node");
+    cluster_.run_for(300 * kMs);
+    const Connection client = connect(0);
+    ask(client, {subscribe_});
+    ask(2, "SET " + keys_of({1}, 1).at(0) + " v");
+    EXPECT_EQ(take_messages({client}), 0U);
+    ask(2, "SET " + keys_of({0}, 1).at(0) + " v");
+    EXPECT_EQ(take_messages({client}), 1U);
+}
+
+TEST_F(EventsOfAShardedRing, NoEventTravelsToANodeWithoutASubscriber) {
+    const std::string key = keys_of({0, 1, 2}, 1).at(0);
+    const uint64_t before = core(4).counters.bytes_received;
+    ask(connect(0), std::vector<std::string>(1000, "SET " + key + " v"));
+    EXPECT_LT(core(4).counters.bytes_received - before, 10'000U);
+}
+
 class SubscribersOfTwoPorts : public SubscribersFixture {
   protected:
     SubscribersOfTwoPorts() : SubscribersFixture(5, {"--cluster-client-port", "7000"}) {}

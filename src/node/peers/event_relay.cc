@@ -1,5 +1,7 @@
 #include "node/peers/event_relay.h"
 
+#include "node/peers/subscriber_sync.h"
+
 namespace torc {
 namespace {
 
@@ -9,6 +11,19 @@ constexpr int64_t kEventsLapseMs = 60'000;
 constexpr size_t kMaxQueuedForEvents = size_t{32} << 20;
 
 }  // namespace
+
+/// To recognize a cluster client, a node must know the subscribers of all its peers.
+bool EventRelay::wants_events() const {
+    return channels_.is_one_redis() ||
+           (channels_.publishes_all_events() && links_.peer_older_than(bus_since::kSubscribers) == nullptr);
+}
+
+/// Where every node has writes of its own, sending each event to all would cost the square of their number.
+bool EventRelay::may_have_receiver(const PeerLink& link, std::string_view channel) const {
+    return channels_.is_one_redis() || link.version() < bus_since::kSubscribers ||
+           channel.size() > SubscriberSync::kMaxNameBytes ||
+           channels_.remote().has_receiver(link.peer, channel);
+}
 
 void EventRelay::subscribe(PeerLink& link) {
     if (link.version() >= bus_since::kEvents)
@@ -42,6 +57,7 @@ void EventRelay::relay(std::span<const KeyEvent> events) {
         if (link == nullptr || link->socket->backlog_bytes() >= kMaxQueuedForEvents) continue;
         const bool marks_events = link->version() >= bus_since::kMarkedEvents;
         const Notifier::Send send = [&](std::string_view channel, std::string_view message) {
+            if (!may_have_receiver(*link, channel)) return;
             append_message(links_.frame_of(*link), PublishMessage{false, channel, message, marks_events});
         };
         for (const KeyEvent& event : events) Notifier::for_each_channel(subscription.kinds, event, send);

@@ -1,9 +1,9 @@
-// Brings keyspace events to every node while the cluster presents itself as one Redis. Each node tells its
-// peers what its own `notify-keyspace-events` asks for, and they publish those events to it. So CONFIG SET on
-// the node that a client is connected to is enough, as on a single server.
+// Brings keyspace events to every node. Each node tells its peers what its own `notify-keyspace-events` asks
+// for, and they publish those events to it. So CONFIG SET on the node that a client is connected to is
+// enough, as on a single server. Delivery is best effort, as that of PUBLISH.
 //
-// Otherwise nothing is relayed: cluster clients subscribe on each node, and would get every event several
-// times. Delivery is best effort, as that of PUBLISH.
+// Cluster clients subscribe on each node, and would get every event several times. The receiver's
+// ChannelTable leaves them out.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -34,7 +34,9 @@ class EventRelay {
     void relay(std::span<const KeyEvent> events);
 
   private:
-    uint64_t wanted_kinds() const { return channels_.is_one_redis() ? notifier_.kinds() : 0; }
+    uint64_t wanted_kinds() const { return notifier_.kinds() != 0 && wants_events() ? notifier_.kinds() : 0; }
+    bool wants_events() const;
+    bool may_have_receiver(const PeerLink& link, std::string_view channel) const;
     void subscribe_everywhere();
     void subscribe(PeerLink& link);
 

@@ -30,11 +30,17 @@ void SubscriberSync::follow_topology() {
     topology_version_ = topology.version;
     ChannelTable::Cluster seen;
     seen.version = topology.version;
+    seen.self = cluster.self;
     seen.has_one_coordinator = plans_.ring().traits().acts_as_one_server;
     seen.has_cluster_port = usual_port_view(worker_.live) == PortView::standalone;
     seen.is_replica = seen.has_one_coordinator && shown_owner(topology, cluster, 0) != cluster.self;
-    for (const Peer& peer : topology.peers)
+    seen.scope_is_node = worker_.live.scope_is_node();
+    for (const Peer& peer : topology.peers) {
+        const bool is_owner = plans_.ring().owned(peer.id).any();
         if (peer.usable()) seen.live_peers.push_back(peer.id);
+        if (is_owner) seen.owners.push_back(peer.id);
+        if (is_owner && peer.usable()) seen.live_owners.push_back(peer.id);
+    }
     worker_.node.channels.follow(seen);
 }
 
@@ -50,8 +56,7 @@ bool SubscriberSync::on_message(PeerLink& link, const BusFrameReader::Message& m
     const auto changes = decode_subscribers(message.body);
     if (!changes) return false;
     incoming_[link.number] = changes->source;
-    worker_.node.channels.remote().apply(link.peer, *changes);
-    if (changes->has_cluster_clients) worker_.node.channels.note_cluster_client();
+    worker_.node.channels.apply_remote(link.peer, *changes);
     if (changes->number != 0) append_message(links_.frame_of(link), ConfirmMessage{changes->number});
     return true;
 }
@@ -70,7 +75,9 @@ void SubscriberSync::on_subscription(const ClientCore& client, ChannelKind kind,
     had_subscribers_ = true;
     if (links_.all_dialled().empty()) return;
     for (auto& [number, to] : outgoing_) to.add(kind, name, added);
-    if (worker_.node.channels.is_one_redis()) changed_by_ = client.state->id;
+    const ChannelTable& channels = worker_.node.channels;
+    const bool may_get_events = channels.publishes_all_events() && worker_.node.notifier.kinds() != 0;
+    if (channels.is_one_redis() || may_get_events) changed_by_ = client.state->id;
     // A connection that closes does so after its loop iteration.
     if (!std::exchange(has_unsent_, true)) worker_.host.post([] {});
 }

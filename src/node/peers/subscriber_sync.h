@@ -4,8 +4,9 @@
 //   worker --subscribers: changes, a number--> each peer
 //          <--confirm: that number------------
 //
-// The reply to a change of subscriptions, or to CLIENT TRACKING ON, waits for the confirmations of all live
-// peers. A peer that misses the deadline isn't waited for again until it has caught up.
+// The reply to CLIENT TRACKING ON waits for the confirmations of all live peers. So does that to a change of
+// subscriptions, where the peers count them or send events for them. A peer that misses the deadline isn't
+// waited for again until it has caught up.
 //
 // Thread rule: the worker's thread.
 #pragma once

@@ -25,7 +25,6 @@ class NodeConsumers(unittest.TestCase):
             if is_sharded:
                 cluster = sharded_cluster(SERVER, root, "--notify-keyspace-events", "Ex")
                 own, *others = cluster.nodes
-                environment["TORC_SHARDED"] = "1"
             else:
                 cluster, own, others = default_cluster(SERVER, root, "--notify-keyspace-events", "Ex")
                 cluster.switch_to(others[0])

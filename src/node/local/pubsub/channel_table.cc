@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <mutex>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include "base/buffer.h"
@@ -65,6 +66,7 @@ void ChannelTable::listen(ClientState& client, ChannelKind kind, std::string_vie
     if (found == channels.end()) found = channels.emplace(std::string(name), std::vector<Listener>{}).first;
     found->second.push_back({&client, std::move(inbox)});
     listeners_.fetch_add(1, std::memory_order_relaxed);
+    if (!is_one_redis()) mark_if_on(cluster_.owners, kind, name);
 }
 
 void ChannelTable::leave(ClientState& client, ChannelKind kind, std::string_view name) {
@@ -111,14 +113,27 @@ size_t ChannelTable::publish(ChannelKind kind, std::string_view channel, std::st
 void ChannelTable::publish_event_of(NodeId peer, std::string_view channel, std::string_view message) {
     const auto deliver = [&](ChannelKind kind, std::string_view name, const std::vector<Listener>& all) {
         const Message encoded(kind, name, channel, message);
+        // This gives no mark, or a node's restart would make plain clients on the others miss events for
+        // good.
+        const bool is_on_live_nodes = !is_one_redis() && is_subscribed_on(cluster_.live_owners, kind, name);
         for (const Listener& listener : all) {
-            const bool hears_it_there =
-                listener.client->port_view == PortView::cluster_node ||
-                (listener.is_on_every_node && remote_.has_subscriber(peer, kind, name));
+            const bool is_on_every_node = is_on_live_nodes || listener.is_on_every_node;
+            const bool hears_it_there = listener.client->port_view == PortView::cluster_node ||
+                                        (is_on_every_node && is_heard_elsewhere(peer, kind, name));
             if (!hears_it_there) encoded.send(listener);
         }
     };
     for_each_match(ChannelKind::channel, channel, deliver);
+}
+
+/// For a client that has subscribed on every node. Where it lacks a connection to the event's source, as
+/// after a join or a restart, its node with the lowest id delivers the event.
+bool ChannelTable::is_heard_elsewhere(NodeId source, ChannelKind kind, std::string_view name) const {
+    const auto delivers = [&](NodeId peer) {
+        return peer < cluster_.self && remote_.has_subscriber(peer, kind, name);
+    };
+    return remote_.has_subscriber(source, kind, name) ||
+           (!is_one_redis() && std::ranges::any_of(cluster_.live_peers, delivers));
 }
 
 bool ChannelTable::counts_all_nodes(const ClientState& asker) const {
@@ -179,22 +194,47 @@ void ChannelTable::follow(const Cluster& cluster) {
     remote_.set_live_peers(cluster.live_peers);
     const bool was_one_redis =
         is_one_redis_.exchange(cluster.has_one_coordinator || cluster.has_cluster_port);
-    if (!was_one_redis && cluster.has_one_coordinator && has_cluster_clients() &&
-        !cluster.live_peers.empty()) {
-        first_id_after_switch_ = clients_.next_id();
-        mark_listeners_on_every_node();
-    }
+    publishes_all_events_.store(is_one_redis() || !cluster.scope_is_node);
+    if (!is_one_redis()) return mark_listeners_on(cluster.owners);
+    if (was_one_redis) return;
+    if (!cluster.has_one_coordinator || !has_cluster_clients() || cluster.live_peers.empty())
+        return clear_marks();
+    first_id_after_switch_ = clients_.next_id();
+    mark_listeners_on(cluster.live_owners);
 }
 
-void ChannelTable::mark_listeners_on_every_node() {
-    for (const ChannelKind kind : {ChannelKind::channel, ChannelKind::pattern}) {
-        for (auto& named : table(kind)) {
-            const bool is_on_every_node = std::ranges::all_of(cluster_.live_peers, [&](NodeId peer) {
-                return remote_.has_subscriber(peer, kind, named.first);
-            });
-            for (Listener& listener : named.second) listener.is_on_every_node = is_on_every_node;
-        }
-    }
+void ChannelTable::apply_remote(NodeId peer, const SubscribersMessage& message) {
+    if (message.has_cluster_clients) note_cluster_client();
+    remote_.apply(peer, message);
+    const std::unique_lock guard(mutex_);
+    if (is_one_redis()) return;
+    for (const SubscribersMessage::Entry& entry : message.entries)
+        if (entry.added > 0) mark_if_on(cluster_.owners, static_cast<ChannelKind>(entry.kind), entry.name);
+}
+
+bool ChannelTable::is_subscribed_on(std::span<const NodeId> peers, ChannelKind kind,
+                                    std::string_view name) const {
+    const auto has_subscriber = [&](NodeId peer) { return remote_.has_subscriber(peer, kind, name); };
+    return !peers.empty() && std::ranges::all_of(peers, has_subscriber);
+}
+
+/// The marked listeners of a name are always its oldest ones.
+void ChannelTable::mark_if_on(std::span<const NodeId> peers, ChannelKind kind, std::string_view name) {
+    const auto found = table(kind).find(name);
+    if (found == table(kind).end() || !is_subscribed_on(peers, kind, name)) return;
+    for (Listener& listener : found->second | std::views::reverse)
+        if (std::exchange(listener.is_on_every_node, true)) break;
+}
+
+void ChannelTable::mark_listeners_on(std::span<const NodeId> peers) {
+    for (const ChannelKind kind : {ChannelKind::channel, ChannelKind::pattern})
+        for (const auto& [name, all] : table(kind)) mark_if_on(peers, kind, name);
+}
+
+void ChannelTable::clear_marks() {
+    for (Table& by_name : tables_)
+        for (auto& [name, all] : by_name)
+            for (Listener& listener : all) listener.is_on_every_node = false;
 }
 
 }  // namespace torc

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <shared_mutex>
+#include <span>
 #include <unordered_map>
 
 #include "commands/channels.h"
@@ -44,19 +45,28 @@ class ChannelTable final : public Channels {
     // ---- on a cluster
     struct Cluster {
         uint64_t version = 0;  // of the topology
-        bool has_one_coordinator = false, has_cluster_port = false;
+        NodeId self = 0;
+        bool has_one_coordinator = false, has_cluster_port = false, scope_is_node = false;
         bool is_replica = false;  // cluster clients see another node as the only primary
         std::vector<NodeId> live_peers;
+        std::vector<NodeId> owners, live_owners;  // the peers that hold keys
         friend bool operator==(const Cluster&, const Cluster&) = default;
     };
     /// Ignores an older version than the last.
     void follow(const Cluster& cluster);
-    /// True if the usual port counts the subscribers of all nodes, and publishes the events of all keys.
+    /// True if the usual port counts the subscribers of all nodes, and all its subscribers get all events.
     bool is_one_redis() const { return is_one_redis_.load(std::memory_order_relaxed); }
-    /// Records that a client has read the slot map, on any node. Until then all clients count as plain ones.
+    /// True if the usual port publishes the events of all keys, at least to a client that subscribes on
+    /// this node alone.
+    bool publishes_all_events() const { return publishes_all_events_.load(std::memory_order_relaxed); }
+    /// Records that a client has read the slot map, on any node. Until then a switch to one coordinator
+    /// takes all clients for plain ones.
     void note_cluster_client() { has_cluster_clients_.store(true); }
     bool has_cluster_clients() const { return has_cluster_clients_.load(); }
     RemoteSubscribers& remote() { return remote_; }
+    const RemoteSubscribers& remote() const { return remote_; }
+    /// Takes a peer's report of its subscribers.
+    void apply_remote(NodeId peer, const SubscribersMessage& message);
     /// Delivers a keyspace event of a command that ran on the peer.
     void publish_event_of(NodeId peer, std::string_view channel, std::string_view message);
 
@@ -64,8 +74,8 @@ class ChannelTable final : public Channels {
     struct Listener {
         ClientState* client;
         std::shared_ptr<Inbox> inbox;
-        /// All nodes had a subscriber of this name at the switch to one coordinator. They may belong to one
-        /// cluster client, which must still hear each event once.
+        /// At some time, all nodes with keys had a subscriber of this name. They may belong to one cluster
+        /// client, which must hear each event once. The mark stays while a node restarts or the ring changes.
         bool is_on_every_node = false;
     };
     struct Hash : std::hash<std::string_view> {
@@ -80,8 +90,14 @@ class ChannelTable final : public Channels {
     template <class Visit>
     void for_each_match(ChannelKind kind, std::string_view channel, const Visit& visit) const;
     bool counts_all_nodes(const ClientState& asker) const;
-    void mark_listeners_on_every_node();
     void report(const ClientState& client, ChannelKind kind, std::string_view name, int added);
+
+    // ---- clients that subscribe on every node. The caller holds the lock, exclusively to change marks.
+    bool is_subscribed_on(std::span<const NodeId> peers, ChannelKind kind, std::string_view name) const;
+    bool is_heard_elsewhere(NodeId source, ChannelKind kind, std::string_view name) const;
+    void mark_if_on(std::span<const NodeId> peers, ChannelKind kind, std::string_view name);
+    void mark_listeners_on(std::span<const NodeId> peers);
+    void clear_marks();
 
     ClientRegistry& clients_;
     std::atomic<size_t> listeners_{0};  // of all kinds: publishing to nobody takes no lock
@@ -90,7 +106,7 @@ class ChannelTable final : public Channels {
     Cluster cluster_;
     /// Connections with lower ids may belong to cluster clients that still take every node for a primary.
     uint64_t first_id_after_switch_ = 0;
-    std::atomic<bool> is_one_redis_{false}, has_cluster_clients_{false};
+    std::atomic<bool> is_one_redis_{false}, publishes_all_events_{false}, has_cluster_clients_{false};
     RemoteSubscribers remote_;
 };
 

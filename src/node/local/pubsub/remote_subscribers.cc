@@ -87,9 +87,20 @@ std::vector<std::string> RemoteSubscribers::names(ChannelKind kind, std::string_
 bool RemoteSubscribers::has_subscriber(NodeId peer, ChannelKind kind, std::string_view name) const {
     const std::shared_lock guard(mutex_);
     const auto named = table(kind).find(name);
-    if (named == table(kind).end()) return false;
-    const auto first = named->second.lower_bound(PeerThread{peer, 0});
-    return first != named->second.end() && first->first.first == peer;
+    return named != table(kind).end() && includes(named->second, peer);
+}
+
+bool RemoteSubscribers::has_receiver(NodeId peer, std::string_view channel) const {
+    if (has_subscriber(peer, ChannelKind::channel, channel)) return true;
+    const std::shared_lock guard(mutex_);
+    return std::ranges::any_of(table(ChannelKind::pattern), [&](const auto& pattern) {
+        return includes(pattern.second, peer) && glob_matches(pattern.first, channel);
+    });
+}
+
+bool RemoteSubscribers::includes(const Counts& counts, NodeId peer) {
+    const auto first = counts.lower_bound(PeerThread{peer, 0});
+    return first != counts.end() && first->first.first == peer;
 }
 
 }  // namespace torc

@@ -38,6 +38,8 @@ class RemoteSubscribers {
     /// Returns the subscribed names that match the glob pattern. An empty pattern matches all.
     std::vector<std::string> names(ChannelKind kind, std::string_view matching) const;
     bool has_subscriber(NodeId peer, ChannelKind kind, std::string_view name) const;
+    /// True if a message to the channel would reach a subscriber of the peer, by name or by pattern.
+    bool has_receiver(NodeId peer, std::string_view channel) const;
 
   private:
     struct Hash : std::hash<std::string_view> {
@@ -48,6 +50,7 @@ class RemoteSubscribers {
     using Table = std::unordered_map<std::string, Counts, Hash, std::equal_to<>>;
 
     const Table& table(ChannelKind kind) const { return tables_[static_cast<size_t>(kind)]; }
+    static bool includes(const Counts& counts, NodeId peer);
     size_t sum(const Counts& counts) const;
     void erase_counts(PeerThread thread);
 

@@ -260,9 +260,8 @@ test("node-redis and expired events: who listens hears a session end", async () 
   const listener = await nodeRedis();
   const ended = [];
   await listener.subscribe("__keyevent@0__:expired", (key) => ended.push(key));
-  // A node of a sharded ring publishes only the events of its own slots, and a node that joins takes some of those.
-  const sessions = process.env.TORC_SHARDED ? 200 : 1;
-  for (let index = 0; index < sessions; index++) await insist(() => client.set(`early:${index}`, "x", { PX: 100 }));
+  // A failover may lose an event, so one of several will do.
+  for (let index = 0; index < 200; index++) await insist(() => client.set(`early:${index}`, "x", { PX: 100 }));
   await until(() => ended.some((key) => key.startsWith("early:")), "the first session ends");
   await server.restart();
   let number = 1;
