@@ -178,6 +178,10 @@ void append_message(std::string& frame, const FunctionsMessage& message) {
     append_fields(frame, BusKind::functions, message.news);
 }
 
+void append_message(std::string& frame, const UsedMessage& message) {
+    append_fields(frame, BusKind::used, message.key);
+}
+
 void append_message(std::string& frame, const ChangedMessage& message) {
     const MessageScope scope(frame, BusKind::changed);
     for (const std::string_view key : message.keys) append_string(frame, key);
@@ -323,7 +327,7 @@ std::optional<BusFrameReader::Message> BusFrameReader::next() {
     const bool whole = rest_.size() >= kMessageHead;
     const uint64_t length = whole ? load_le<uint32_t>(rest_.data() + 1) : 0;
     if (!whole || length > rest_.size() - kMessageHead || kind < 1 ||
-        kind > static_cast<uint8_t>(BusKind::backlog)) {
+        kind > static_cast<uint8_t>(BusKind::used)) {
         valid_ = false;
         return std::nullopt;
     }
@@ -583,6 +587,8 @@ std::string_view probable_key(const BusFrameReader::Message& message) {
         }
         case BusKind::read:
             return word_at(body, 13);
+        case BusKind::used:
+            return body;
         case BusKind::forward:
             return word_at(body, kForwardHead + 8 + 4 + word_at(body, kForwardHead + 8).size());
         default:

@@ -40,8 +40,8 @@ enum class BusKind : uint8_t {
     sync = 11,        // is your log synced?     -> ack, when it is
     question = 12,    // do you send me your writes?  -> sending, on the same link
     sending = 13,
-    doubt = 14,  // this node is held for down, and others decide for it
-    publish = 15,  // to who listens at the receiver
+    doubt = 14,      // this node is held for down, and others decide for it
+    publish = 15,    // to who listens at the receiver
     users = 16,      // node/local/core/shared_users.h
     patch = 17,      // a merge of what has changed in cells  -> ack
     functions = 18,  // node/local/scripting/shared_functions.h
@@ -50,20 +50,21 @@ enum class BusKind : uint8_t {
     changed = 21,
     round = 22,  // keyspace/cluster_state/reaping_rounds.h, as the next
     progress = 23,
-    events = 24,  // send me keyspace events  -> publish
-    consensus = 25,  // consensus/group.h
-    transfer = 26,   // node/linearizable/state_transfer
+    events = 24,          // send me keyspace events  -> publish
+    consensus = 25,       // consensus/group.h
+    transfer = 26,        // node/linearizable/state_transfer
     leader_request = 27,  // node/linearizable/origin  -> leader_reply
     leader_reply = 28,
     subscribers = 29,  // node/peers/subscriber_sync.h  -> confirm
     confirm = 30,
-    written = 31,  // as `changed`, by a client of the receiver
-    unblock = 32,  // ends a forwarded WAIT or WAITAOF
-    flush = 33,    // node/message_flush.h  -> ack
+    written = 31,        // as `changed`, by a client of the receiver
+    unblock = 32,        // ends a forwarded WAIT or WAITAOF
+    flush = 33,          // node/message_flush.h  -> ack
     lease_request = 34,  // keyspace/cluster_state/read_leases.h  -> lease_grant, on the same link
     lease_grant = 35,
-    script = 36,  // node/peers/script_relay.h
+    script = 36,   // node/peers/script_relay.h
     backlog = 37,  // node/linearizable/groups/backlog_horizon.h  -> backlog, on the same link
+    used = 38,     // node/peers/use_reporter.h
 };
 
 /// How an operation ended at the peer.
@@ -298,6 +299,11 @@ struct BacklogMessage {
     std::optional<uint32_t> needed_age_ms;  // nothing in a question
 };
 
+/// The sender's copy of this key has served a read. The body is nothing but the key.
+struct UsedMessage {
+    std::string_view key;
+};
+
 /// A script that the sender's later commands on this link name by its SHA-1.
 struct ScriptMessage {
     bool is_withdrawn = false;
@@ -433,6 +439,7 @@ void append_message(std::string& frame, const UsersMessage& message);
 void append_message(std::string& frame, const FunctionsMessage& message);
 void append_message(std::string& frame, const ScriptMessage& message);
 void append_message(std::string& frame, const BacklogMessage& message);
+void append_message(std::string& frame, const UsedMessage& message);
 void append_message(std::string& frame, const ConsensusMessage& message);
 void append_message(std::string& frame, const ChangedMessage& message);
 void append_message(std::string& frame, const WrittenMessage& message);
@@ -483,8 +490,8 @@ std::optional<SubscribersMessage> decode_subscribers(std::string_view body);
 std::optional<ProgressMessage> decode_progress(std::string_view body);
 std::optional<PublishMessage> decode_publish(std::string_view body);
 
-/// The first key that a merge, a read or a forwarded command of the usual shape speaks of, for prefetching: a
-/// guess, empty where there's none. Checks bounds, nothing else.
+/// The first key that a merge, a read, a report of use or a usual forwarded command speaks of, for
+/// prefetching: a guess, empty where there's none. Checks bounds, nothing else.
 std::string_view probable_key(const BusFrameReader::Message& message);
 /// The changes of a merge or a patch, found in the same way.
 std::string_view probable_changes(const BusFrameReader::Message& message);

@@ -42,6 +42,7 @@ Coordinator::Coordinator(WorkerCore& worker)
       router_(peers_, rules_, leaderless_, linearizable_->router(), transactions_->router()),
       server_(peers_, sync_, make_executor_, worker.node.renamed) {
     cells_.page_later = [this](std::string_view key) { page_whole_in_background(peers_, key); };
+    cells_.on_use = [this](const KeyRef& key) { peers_.uses.on_use(key); };
     cells_.size_limits = &peers_.links.size_limits();
     cells_.step_host = &transactions_->step_host();
     worker.run.cells = &cells_;
@@ -338,6 +339,7 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
         case BusKind::patch:
         case BusKind::reap:
         case BusKind::read:
+        case BusKind::used:
         case BusKind::forward:
         case BusKind::session_end:
         case BusKind::sync:

@@ -148,6 +148,8 @@ bool decode(const BusFrameReader::Message& message) {
             return decode_script(message.body).has_value();
         case BusKind::backlog:
             return decode_backlog(message.body).has_value();
+        case BusKind::used:
+            return true;  // any bytes are a key
         case BusKind::transfer:
         case BusKind::leader_request:
         case BusKind::leader_reply:

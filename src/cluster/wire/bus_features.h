@@ -63,6 +63,7 @@ enum : uint16_t {
     kBacklog = 10,            // backlog: the age of the entries that a node needs
     kRefilling = 10,          // progress says that a node has restarted empty
     kBacking = 11,            // a node trusts its copy only while a majority backs it
+    kUses = 11,               // used: a replica has served a read of a key that may be evicted
     kOrigins = 11,            // origins, expiry atoms, exact scores, names in lists, folds, blind logs
     kDeadlineTime = 11,       // deadlines and promises in deadline time
 };

@@ -191,9 +191,13 @@ std::optional<Value> CellKeyspace::look(std::string_view key, unsigned traces) {
         if ((traces & kCounted) != 0) count_look(key, true);
         return Value{draft->type, draft->record, draft->expire_at_ms};
     }
-    const auto value = visible(ref(key));
+    const KeyRef at = ref(key);
+    const auto value = visible(at);
     if ((traces & kCounted) != 0) count_look(key, value.has_value());
-    if (value && (traces & kUsed) != 0 && run_.touch) run_.store.touch(cached_record_, run_.now_ms);
+    if (value && (traces & kUsed) != 0 && run_.touch) {
+        run_.store.touch(cached_record_, run_.now_ms);
+        if (run_.cells->on_use) run_.cells->on_use(at);
+    }
     if (__builtin_expect(value && value->type == kLargeString, 0)) return shown_string(key, *value, traces);
     return value;
 }
@@ -572,6 +576,10 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
     KeyspaceCounters::add(run_.counters.evicted);
     note(KeyChange::What::evicted, key);
     return true;
+}
+
+void CellKeyspace::note_remote_use(std::string_view key) {
+    if (Record* const found = record(ref(key))) run_.store.touch(found, run_.now_ms);
 }
 
 bool CellKeyspace::trim(std::string_view key, std::span<const OthersCell> others, const EndedBefore& ended) {

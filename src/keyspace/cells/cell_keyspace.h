@@ -116,6 +116,8 @@ class CellKeyspace final : public StoreKeyspace {
     /// Removes the key for want of memory, as a delete that replicas are told, if it's still as it was when
     /// eviction_mark() was taken, and this node's to decide. False: not so.
     bool evict(std::string_view key, std::string_view mark);
+    /// Notes for LRU and LFU that another replica has served a read of the key.
+    void note_remote_use(std::string_view key);
     /// What another member has of a key; empty: nothing.
     struct OthersCell {
         std::string_view cell;

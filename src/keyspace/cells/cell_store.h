@@ -89,6 +89,8 @@ class CellStore {
 
     /// If set, a new collection above ClusterCore::most_written_bytes() is stored whole, and its key told.
     std::function<void(std::string_view key)> page_later;
+    /// If set, it is told each key whose use a command has noted for LRU or LFU. The key's shard is locked.
+    std::function<void(const KeyRef& key)> on_use;
     /// Are all members known to take deltas? The first release has large strings, too.
     bool may_page_strings = false;
     /// Are all members known to take repl/cell/group_edits.h?

@@ -155,6 +155,10 @@ void evict(Call& call) {
     (void)cells_of(call).evict(call.args[1], call.args[2]);
 }
 
+void used(Call& call) {
+    cells_of(call).note_remote_use(call.args[1]);
+}
+
 EndedBefore unpack_ended(std::string_view bytes) {
     EndedBefore ended{{}, load_le<int64_t>(bytes.data())};
     for (size_t at = 8; at + 8 <= bytes.size(); at += 8)
@@ -227,6 +231,7 @@ constexpr CommandSpec kCellsCommand{"cells", -2, kReadonly | kQuiet, 0, kReads, 
 constexpr CommandSpec kFlushShardCommand{"flushshard", 2, kWrite | kLocksScan | kQuiet, 0, {}, flush_shard};
 constexpr CommandSpec kExpireCommand{"expire", -2, kWrite | kQuiet, 0, kChanges, expire};
 constexpr CommandSpec kEvictCommand{"evict", 3, kWrite | kQuiet, 0, kOne, evict};
+constexpr CommandSpec kUsedCommand{"used", 2, kReadonly | kQuiet, 0, kReads, used};
 constexpr CommandSpec kTrimCommand{"trim", -3, kWrite | kQuiet, 0, kOne, trim};
 constexpr CommandSpec kForgetCommand{"forget", -3, kWrite | kQuiet, 0, kPairs, forget};
 constexpr CommandSpec kRelogCommand{"relog", -2, kWrite | kQuiet, 0, kChanges, relog};

@@ -61,6 +61,8 @@ extern const CommandSpec kExpireCommand;
 /// evict key mark: removes it for want of memory, unless it has changed since (CellKeyspace::evict). Reply:
 /// nothing.
 extern const CommandSpec kEvictCommand;
+/// used key: brings it into memory, and notes a use (CellKeyspace::note_remote_use). Reply: nothing.
+extern const CommandSpec kUsedCommand;
 /// trim key ended [owner|other cell ...]: retires what `ended` (pack_ended()) allows of its context, given
 /// what the other members have of it (CellKeyspace::trim). Reply: nothing.
 extern const CommandSpec kTrimCommand;

@@ -28,6 +28,7 @@
 #include "node/peers/source_probe.h"
 #include "node/peers/subscriber_sync.h"
 #include "node/peers/transfer_rate.h"
+#include "node/peers/use_reporter.h"
 #include "stats/hedging.h"
 #include "stats/request_times.h"
 
@@ -71,6 +72,7 @@ struct PeerLayer {
     SourceProbe sources;
     LeaseGrantor grantor;
     LeaseHolder leases;
+    UseReporter uses;
     MetadataSync metadata;
     ScriptRelay scripts;
     EventRelay events;

@@ -45,6 +45,20 @@ void ReadServer::serve(const Sender& from, const ReadMessage& message, const Key
                  [answer](std::string_view reply) { answer.send(raw_reply(reply)); });
 }
 
+/// A key that is only on disk is read into memory, since eviction would otherwise take it first.
+void ReadServer::note_use(PeerLink& link, const UsedMessage& message, const KeyRef& hashed) {
+    Store& store = peers_.local.store();
+    const KeyRef key = hash_key(store, message.key, hashed);
+    if (peers_.local.try_lock(key.shard(), false)) {
+        const Lookup found = store.lookup(0, key);
+        if (found.record != nullptr) store.touch(found.record, peers_.local.wall_ms());
+        if (found.state != Lookup::State::cold) return;
+    }
+    BusExecutor& executor = peers_.executors.get(link, key.shard());
+    if (!executor.is_overloaded())
+        executor.run(&kUsedCommand, {"used", message.key}, {}, [](std::string_view) {});
+}
+
 void ReadServer::serve_in_background(const ReadMessage& message, const Answer& answer) {
     const std::string_view key = message.keys.front();
     if (!message.question.empty()) {

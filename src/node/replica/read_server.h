@@ -1,5 +1,6 @@
 // Serves a peer's reads of this node's copies: digests, whole cells, and the pieces of large collections.
 // Digests of keys in memory are answered directly. Other reads go to an executor or a background thread.
+// It also notes the reads that a peer has served from its own copy, for eviction.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -20,6 +21,7 @@ class ReadServer {
 
     /// `hashed` is ArrivedMessage::key.
     void serve(const Sender& from, const ReadMessage& message, const KeyRef& hashed);
+    void note_use(PeerLink& link, const UsedMessage& message, const KeyRef& hashed);
 
   private:
     /// Sends the ReadReply for one request.

@@ -69,7 +69,8 @@ void ReplicaServer::prefetch_record(const ArrivedMessage& arrived) const {
     const KeyRef& key = arrived.key;
     peers_.plans.prefetch(key.shard());
     peers_.local.store().prefetch_record(0, key);
-    if (arrived.message.kind != BusKind::read) peers_.cluster.forest.prefetch(key.slot, key.bytes);
+    const bool may_write = arrived.message.kind != BusKind::read && arrived.message.kind != BusKind::used;
+    if (may_write) peers_.cluster.forest.prefetch(key.slot, key.bytes);
 }
 
 bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
@@ -93,6 +94,9 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
             return if_decoded(decode_reap(body), [&](auto& purge) { merges_.serve_purge(link, purge); });
         case BusKind::read:
             return if_decoded(decode_read(body), [&](auto& read) { reads_.serve(from, read, arrived.key); });
+        case BusKind::used:
+            reads_.note_use(link, UsedMessage{body}, arrived.key);
+            return true;
         case BusKind::forward:
             if (!decode_forward_into(forward_, body)) return false;
             forwards_.serve(link, forward_, arrived.key);

@@ -14,6 +14,11 @@ bool is_blocking_read(const RouteInput& in) {
            std::ranges::any_of(in.args, [](std::string_view word) { return word_is(word, "block"); });
 }
 
+/// True for OBJECT IDLETIME and OBJECT FREQ.
+bool shows_use(const CommandSpec& spec) {
+    return spec.name == "idletime" || spec.name == "freq";
+}
+
 }  // namespace
 
 LocalRead::LocalRead(PeerLayer& peers, const RouteInput& in, bool is_atomic)
@@ -27,6 +32,7 @@ LocalRead::LocalRead(PeerLayer& peers, const RouteInput& in, bool is_atomic)
 bool LocalRead::serves(const ShardPlan& replicas, SlotId slot) {
     if (!may_skip_coordinator_ && replicas.best != replicas.self) return false;
     if (level_ == Consistency::one) return replicas.self_owns() && !replicas.self_yields();
+    if (hides_use(replicas)) return false;
     if (can_compare_digests(replicas, shard_of(slot))) return true;
     if ((in_.spec().flags & kReadonly) == 0) return false;  // nothing would check the lease under the locks
     if (!lease_) lease_ = peers_.leases.check(in_.client, level_);
@@ -40,7 +46,7 @@ bool LocalRead::serves(const ShardPlan& replicas, SlotId slot) {
 ///   - the client has just pushed, and this copy may show an element that is reserved for a blocked client,
 ///   - earlier commands of the client are on their way there, which it must not overtake,
 ///   - the client watches keys: it must not read something older than what the coordinator watches,
-///   - keys are evicted, since the coordinator chooses them by the reads that it sees,
+///   - it asks how a key of a cache is used, which only the coordinator hears from all replicas,
 ///   - it is a script, since nothing checks the keys that a script doesn't declare,
 ///   - the client's writes are acknowledged by the coordinator alone.
 bool LocalRead::may_skip_coordinator() const {
@@ -51,8 +57,15 @@ bool LocalRead::may_skip_coordinator() const {
         peers_.clock.now_ms() < client.cluster.may_reserve_until_ms)
         return false;
     return client.cluster.forwards == 0 && client.cluster.watch.node == 0 && client.state->watch == nullptr &&
-           !peers_.local.evicts() && !runs_script(in_.spec()) &&
+           !(peers_.local.evicts() && shows_use(in_.spec())) && !runs_script(in_.spec()) &&
            peers_.levels.level(client, true) != Consistency::one;
+}
+
+/// The coordinator evicts keys by their use, and one of an older release takes no reports of it.
+bool LocalRead::hides_use(const ShardPlan& replicas) const {
+    const NodeId coordinator = remote_coordinator_of(replicas);
+    return peers_.local.evicts() && coordinator != 0 &&
+           peers_.links.version_of(coordinator) < bus_since::kUses;
 }
 
 /// Every member must be a replica, so that any read quorum meets any write quorum. Read repair works key by

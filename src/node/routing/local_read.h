@@ -24,6 +24,7 @@ class LocalRead {
 
   private:
     bool may_skip_coordinator() const;
+    bool hides_use(const ShardPlan& replicas) const;
     bool can_compare_digests(const ShardPlan& replicas, ShardId shard) const;
 
     PeerLayer& peers_;

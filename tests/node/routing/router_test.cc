@@ -224,10 +224,9 @@ TEST_F(ReadsOfOwners, GoToTheCoordinatorWhereWritesAskForOneCopyOnly) {
     EXPECT_TRUE(goes_on());
 }
 
-// It sees which keys are used.
-TEST_F(ReadsOfOwners, GoToTheCoordinatorWhereItEvicts) {
+TEST_F(ReadsOfOwners, StayWhereTheCoordinatorEvicts) {
     begin({kB, kC}, {"--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru"});
-    EXPECT_TRUE(goes_on());
+    EXPECT_FALSE(goes_on());
 }
 
 TEST_F(ReadsOfOwners, GoBehindTheWritesBeforeThem) {

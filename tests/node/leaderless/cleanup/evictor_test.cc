@@ -126,6 +126,20 @@ TEST_F(Evictions, WhatAnotherNodeDecidesMovesToTheLog) {
     EXPECT_EQ(resident(), 0u);
 }
 
+TEST_F(Evictions, AKeyThatAnotherReplicaHasServedComesBackFromTheLog) {
+    begin({kB, kC});
+    const std::vector<std::string> keys = keys_first_at(kB, 2);
+    write(keys);
+    want_all();
+    settle_down();
+    ASSERT_EQ(resident(), 0u);
+    limit(1 << 20);
+    for (const std::string& key : {keys[0], std::string("absent"), std::string()})
+        feed(*link_of(kC, false), frame_of(UsedMessage{key}));
+    settle_down();
+    EXPECT_EQ(resident(), 1u);
+}
+
 TEST_F(Evictions, ACopyInDoubtDeletesNothing) {
     begin({kB, kC});
     const std::vector<std::string> keys = keys_first_at(self, 50);
