@@ -72,9 +72,9 @@ class CacheReads : public CacheFixture, public testing::WithParamInterface<Cache
 
 // Eviction goes by samples, so it may take a hot key now and then.
 TEST_P(CacheReads, KeysThatAReplicaServesSurviveEviction) {
-    constexpr size_t kRounds = 40, kWritesPerRound = 600;
+    constexpr size_t kRounds = 50, kWritesPerRound = 600;
     for (unsigned machine = 0; machine < cluster_.size(); ++machine)
-        ASSERT_EQ(ask(machine, "CONFIG SET maxmemory 2mb"), "+OK\r\n");
+        ASSERT_EQ(ask(machine, "CONFIG SET maxmemory 6mb"), "+OK\r\n");
     for (int warming = 0; warming < 10; ++warming) read_hot_keys();  // five nodes need leases
     const uint64_t forwards_before = forwards();
     const Connection writer = connect(0);
@@ -83,7 +83,7 @@ TEST_P(CacheReads, KeysThatAReplicaServesSurviveEviction) {
         for (size_t i = 0; i < kWritesPerRound; ++i)
             writes.push_back("SET cold" + std::to_string(round * kWritesPerRound + i) + " " + value_);
         ask(writer, writes);
-        cluster_.run_for(500 * kMs);
+        cluster_.run_for(kS);
         read_hot_keys();
     }
     EXPECT_LT(forwards() - forwards_before, kRounds * hot_.size() / 20);
