@@ -1,5 +1,6 @@
 // Commands that wait in a connection's HoldQueue, and those that pass them, as clients see their order.
 #include <map>
+#include <tuple>
 
 #include "base/random/rng.h"
 #include "tests/sim/pipelines_fixture.h"
@@ -136,20 +137,23 @@ class OneServer {
     std::map<std::string, size_t> numbers_;  // the values of strings, and the lengths of lists
 };
 
-class MixedPipelines : public PipelinesFixture, public testing::WithParamInterface<unsigned> {
+/// The parameters are the number of nodes and `cluster-coordinators`.
+class MixedPipelines : public PipelinesFixture,
+                       public testing::WithParamInterface<std::tuple<unsigned, std::string>> {
   protected:
-    MixedPipelines() : PipelinesFixture(GetParam()) {}
+    MixedPipelines()
+        : PipelinesFixture(std::get<0>(GetParam()), {"--cluster-coordinators", std::get<1>(GetParam())}) {}
 };
 
 /// The commands arrive in pieces, so that some find the earlier ones held, sent or answered.
 TEST_P(MixedPipelines, GetTheRepliesOfOneServer) {
-    Rng rng(GetParam());
+    Rng rng(cluster_.size());
     for (unsigned round = 0; round < 20; ++round) {
         for (unsigned from = 0; from < cluster_.size(); ++from)
             for (unsigned to = 0; to < cluster_.size(); ++to)
                 cluster_.net.set_clog(from, to, static_cast<int64_t>(rng.below(3 * kMs)));
         OneServer model(round);
-        const Connection client = connect(round % GetParam());
+        const Connection client = connect(round % static_cast<unsigned>(cluster_.size()));
         write(client, {"SELECT " + std::to_string(round % 16), "FLUSHDB"});
         model.replies = {"+OK", "+OK"};
         ASSERT_TRUE(receives(client, "+OK\r\n+OK\r\n"));
@@ -163,7 +167,9 @@ TEST_P(MixedPipelines, GetTheRepliesOfOneServer) {
     }
 }
 
-INSTANTIATE_TEST_SUITE_P(Nodes, MixedPipelines, testing::Values(3, 5), testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(Nodes, MixedPipelines,
+                         testing::Values(std::tuple(3U, "auto"), std::tuple(3U, "all"),
+                                         std::tuple(5U, "auto")));
 
 /// Machine 0 coordinates all keys.
 class PassedReads : public PipelinesFixture {

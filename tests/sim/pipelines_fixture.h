@@ -54,6 +54,7 @@ class PipelinesFixture : public LeaderClientsFixture {
         SimCluster::Options options = all_keys_linearizable();
         options.founder_directives = std::move(founder_directives);
         options.varies_paging = false;
+        options.is_provisional = true;
         return options;
     }
 };
