@@ -157,6 +157,7 @@ void Observer::look(unsigned machine, Watched& key) {
 
 void Observer::on_ran(unsigned machine) {
     if (!can_look(machine)) return;
+    look_for_ring_change(machine);
     look_for_alive(machine);
     look_for_pause(machine);
     look_for_backing_change(machine);
@@ -281,6 +282,7 @@ void Observer::acknowledged(const HistoryOp& op) {
     Acknowledged noted{value->second.dot, cluster_.events.now_us(), 0};
     for (unsigned i = 0; i < cluster_.size(); ++i)
         if (holds(i, *key, value->second.dot)) noted.holders |= 1u << i;
+    noted.bystanders = bystanders_of(*key, noted);
     key->acknowledged.push_back(noted);
     for (unsigned i = 0; i < cluster_.size(); ++i)
         if (is_current(i, key->shard)) check_trusted(*key, i);
@@ -500,14 +502,30 @@ void Observer::look_for_settled(unsigned machine) {
     if (has_unsettled) state.unsettled_us = now;
 }
 
-bool Observer::holds_majority(const std::vector<NodeId>& owners, const Acknowledged& write) const {
+bool Observer::is_majority(const std::vector<NodeId>& owners, uint32_t machines) const {
     const auto held = std::ranges::count_if(owners, [&](NodeId id) {
         const int owner = machine_of(id);
-        return owner >= 0 && (write.holders >> owner & 1) != 0;
+        return owner >= 0 && (machines >> owner & 1) != 0;
     });
     return static_cast<size_t>(held) >= owners.size() / 2 + 1;
 }
 
+/// A fallback replica may have acknowledged the write, and handed it to an owner that backs another node.
+/// That node need not have the write.
+uint32_t Observer::bystanders_of(const Watched& key, const Acknowledged& write) const {
+    const NodeId writer = cluster_.machine(actors_.at(write.dot.actor).machine).id;
+    const std::shared_ptr<const RingTable> ring = ring_of(write.dot.actor);
+    uint32_t backing_another = 0;
+    bool has_fallback = false;
+    for (unsigned i = 0; i < cluster_.size(); ++i) {
+        if ((write.holders >> i & 1) == 0 || !can_look(i)) continue;
+        const ClusterCore& cluster = cluster_.machine(i).process->cluster();
+        has_fallback |= !ring->owns(cluster.self, key.shard);
+        if (cluster.promises.is_on() && cluster.promises.backed(key.shard) != writer)
+            backing_another |= 1u << i;
+    }
+    return has_fallback ? backing_another : 0;
+}
 
 void Observer::check_trusted(const Watched& key, unsigned machine) {
     const auto topology = cluster_.machine(machine).process->cluster().topology();
@@ -516,7 +534,8 @@ void Observer::check_trusted(const Watched& key, unsigned machine) {
     const bool uses_backing = cluster_.machine(machine).process->cluster().promises.is_on();
     for (const Acknowledged& write : key.acknowledged)
         if ((uses_backing || write.us < cluster_.events.now_us() - kTurnUs) &&
-            holds_majority(owners, write) && !key.copies[machine].ever_covered(write.dot))
+            is_majority(owners, write.holders & ~write.bystanders) &&
+            !key.copies[machine].ever_covered(write.dot))
             fail(fmt::format("machine {} coordinates {} alone and never had {}, acknowledged at {:.6f}",
                              machine, key.name, show(write.dot), static_cast<double>(write.us) / 1e6));
 }
@@ -527,7 +546,7 @@ void Observer::check_settled(const Watched& key, unsigned machine) {
     if (topology->ring->rank(cluster_.machine(machine).id, key.shard) >= key.copies_wanted)
         return;  // it isn't to keep the key
     for (const Acknowledged& write : key.acknowledged) {
-        if (write.us > at(machine).unsettled_us || !holds_majority(owners, write) ||
+        if (write.us > at(machine).unsettled_us || !is_majority(owners, write.holders) ||
             key.copies[machine].ever_covered(write.dot))
             continue;
         fail(fmt::format(
@@ -558,17 +577,39 @@ void Observer::check_stays_deleted(const Watched& key, const Cell& cell, unsigne
 
 // ---- hand-over
 
-void Observer::check_hand_over(Watched& key, unsigned machine) {
-    const CopyRecord& gone = copy(key, machine);
-    const auto topology = cluster_.machine(machine).process->cluster().topology();
-    for (const NodeId id : keepers(*topology->ring, key)) {
+void Observer::look_for_ring_change(unsigned machine) {
+    Machine& state = at(machine);
+    const std::shared_ptr<const RingTable> ring =
+        cluster_.machine(machine).process->cluster().topology()->ring;
+    if (ring == state.ring) return;
+    state.previous_ring = std::exchange(state.ring, ring);
+    state.ring_changed_us = cluster_.events.now_us();
+}
+
+std::string Observer::missed_in_hand_over(const RingTable& ring, Watched& key, unsigned machine) {
+    for (const NodeId id : keepers(ring, key)) {
         const int owner = machine_of(id);
         if (owner < 0 || static_cast<unsigned>(owner) == machine) continue;
-        for (const Dot& dot : gone.context().entries)
+        for (const Dot& dot : copy(key, machine).context().entries)
             if (!copy(key, static_cast<unsigned>(owner)).ever_covered(dot))
-                return fail(fmt::format("machine {} drops {}, and machine {}, an owner, never had {}",
-                                        machine, key.name, owner, show(dot)));
+                return fmt::format("machine {}, an owner, never had {}", owner, show(dot));
     }
+    return {};
+}
+
+/// A switch of coordinators may reorder the owners just after they have acknowledged a key with fewer
+/// copies. Those owners then hand it on.
+void Observer::check_hand_over(Watched& key, unsigned machine) {
+    constexpr int64_t kDroppingUs = 1'000'000;  // the drop may wait for the disk
+    look_for_ring_change(machine);
+    const Machine& state = at(machine);
+    const std::string missed = missed_in_hand_over(*state.ring, key, machine);
+    if (missed.empty()) return;
+    const bool was_just_reordered =
+        state.previous_ring != nullptr && cluster_.events.now_us() - state.ring_changed_us < kDroppingUs &&
+        std::ranges::is_permutation(state.previous_ring->owners(key.shard), state.ring->owners(key.shard));
+    if (!was_just_reordered || !missed_in_hand_over(*state.previous_ring, key, machine).empty())
+        fail(fmt::format("machine {} drops {}, and {}", machine, key.name, missed));
 }
 
 /// The first copy with a higher floor is that of the node that has pruned.

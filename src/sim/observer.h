@@ -73,6 +73,7 @@ class Observer final : public SimWatcher {
         Dot dot;
         int64_t us = 0;
         uint32_t holders = 0;  // machines, a bit for each
+        uint32_t bystanders = 0;  // machines that can't have counted toward its quorum
     };
     struct Value {  // as it was seen first
         Dot dot;
@@ -118,6 +119,8 @@ class Observer final : public SimWatcher {
         uint64_t backing_version = 0;  // BackingAnswers::version()
         int64_t backing_changed_us = 0;
         int64_t wall_offset_us = 0;  // its wall clock minus its monotonic clock
+        std::shared_ptr<const RingTable> ring, previous_ring;
+        int64_t ring_changed_us = 0;
         int64_t paused_at_ms = 0;    // monotonic: the last step of its wall clock, which voids its backing
     };
 
@@ -148,13 +151,18 @@ class Observer final : public SimWatcher {
     /// True if the machine may run a write on its own copy alone.
     bool trusts_copy(unsigned machine, ShardId shard);
     void check_trusted(const Watched& key, unsigned machine);
-    bool holds_majority(const std::vector<NodeId>& owners, const Acknowledged& write) const;
+    bool is_majority(const std::vector<NodeId>& owners, uint32_t machines) const;
+    uint32_t bystanders_of(const Watched& key, const Acknowledged& write) const;
+    void look_for_ring_change(unsigned machine);
     void look_for_alive(unsigned machine);
     int64_t unasked_since(const Watched& key, const Dot& dot, unsigned machine);
     void check_decision(const Watched& key, const Value& value, const HistoryOp& op);
     void forget_reaped(Watched& key, unsigned machine);
     void check_stays_deleted(const Watched& key, const Cell& cell, unsigned machine);
     void check_pruning(Watched& key, const Cell& cell, unsigned machine);
+    /// Describes a write of the machine's dropped copy that an owner by that ring never had. Empty if there
+    /// is none.
+    std::string missed_in_hand_over(const RingTable& ring, Watched& key, unsigned machine);
     void check_hand_over(Watched& key, unsigned machine);
     /// What the machine has of the key; empty: nothing.
     std::string cell_of(unsigned machine, const std::string& key);
