@@ -23,8 +23,8 @@ TEST_F(Overload, ABurstStaysUnreadBeyondTheWindow) {
     for (int i = 0; i < 30; ++i) clients.push_back(begin(0, writes_to(remote_, 1000)));
     const Connection quiet = begin(0, {"GET " + remote_});
     cluster_.run_for(4 * kMs);
-    EXPECT_GT(forwards() - before, 4000U);
-    EXPECT_LT(forwards() - before, 11'000U);
+    EXPECT_GT(forwards() - before, 1000U);
+    EXPECT_LT(forwards() - before, 3000U);
     EXPECT_EQ(replies_of(quiet).size(), 1U);
     EXPECT_LT(forwards() - before, 30'000U);
     for (const Connection& client : clients) EXPECT_EQ(replies_of(client), Lines(1000, "+OK"));
@@ -33,7 +33,7 @@ TEST_F(Overload, ABurstStaysUnreadBeyondTheWindow) {
 /// Each of these commands is larger than the whole window.
 TEST_F(Overload, BlockedClientsDoNotFillTheWindow) {
     std::string line = "BLPOP";
-    for (int i = 0; i < 9000; ++i) line += fmt::format(" {{{}}}", remote_);
+    for (int i = 0; i < 5000; ++i) line += fmt::format(" {{{}}}", remote_);
     const Connection first = listen(0, line + " 0"), second = listen(0, line + " 0");
     for (int i = 0; i < 100; ++i) connect(0);
     const int64_t begun_us = cluster_.events.now_us();

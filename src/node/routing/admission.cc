@@ -20,9 +20,9 @@ namespace {
 constexpr size_t kMaxForwardedBytes = size_t{4} << 20;
 
 /// The load that a thread's clients may have in flight before each is limited to its share. A command weighs
-/// its bytes and kWordLoad for each word, so the window holds about 5,000 small SETs.
-constexpr size_t kWindow = size_t{4} << 20, kWordLoad = 256;
-constexpr size_t kWindowOfSeveralDatacenters = 4 * kWindow;
+/// its bytes and kWordLoad for each word, so the window holds about 1,300 small SETs.
+constexpr size_t kWindow = size_t{4} << 20, kWordLoad = 1024;
+constexpr size_t kWindowOfSeveralDatacenters = 8 * kWindow;
 
 bool uses_data(const CommandSpec& spec) {
     return !spec.keys.empty() || spans_keyspace(spec) || runs_script(spec) || runs_queue(spec);
@@ -158,7 +158,8 @@ inline bool Admission::awaits_held_messages(const RouteInput& in) {
 inline bool Admission::fits_window(const RouteInput& in, size_t bytes) const {
     ReplyQueue& replies = *in.client.replies;
     const bool may_never_end = may_wait_for_elements(in.spec()) || in.spec().spread == Spread::wait;
-    const size_t load = may_never_end ? 0 : bytes + in.args.size() * kWordLoad;
+    const size_t words = in.args.size() + (runs_queue(in.spec()) ? in.client.state->queue.size() : 0);
+    const size_t load = may_never_end ? 0 : bytes + words * kWordLoad;
     replies.expect_load(load);
     const size_t all = in.client.thread.load;
     if (__builtin_expect(all < kWindow, 1) || replies.load() == 0) return true;
@@ -177,8 +178,7 @@ inline Routed Admission::admit_from_client(const RouteInput& in) {
             "ERR a command of {} bytes is too large for a cluster, whose nodes send each other at most {}",
             bytes, limit));
     }
-    if (runs_queue(in.spec()))
-        bytes = in.client.state->queued_bytes + in.client.state->queue.size() * kWordLoad;
+    if (runs_queue(in.spec())) bytes = in.client.state->queued_bytes;
     const size_t under_way = in.client.cluster.forwarded_bytes;
     if (!fits_window(in, bytes) ||
         (under_way != 0 && under_way + bytes + in.args.size() * sizeof(std::string) > kMaxForwardedBytes))
