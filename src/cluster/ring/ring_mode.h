@@ -14,8 +14,7 @@ struct ModeTraits {
     bool has_one_coordinator = false;  // one node coordinates all keys, and the next takes them all over
     bool may_switch = false;           // the first command that needs several slots makes the mode `one`
     bool has_transactions = false;     // such a command runs as a cross-shard transaction
-    bool acts_as_one_server =
-        false;  // every node publishes the events of all keys, and counts all subscribers
+    bool acts_as_one_server = false;   // every node counts all subscribers, and gives each of them all events
     /// The one coordinator doesn't last, unless a command that needs several slots makes the mode `one`.
     bool is_provisional = false;
 

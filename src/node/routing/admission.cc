@@ -179,9 +179,12 @@ inline Routed Admission::admit_from_client(const RouteInput& in) {
             bytes, limit));
     }
     if (runs_queue(in.spec())) bytes = in.client.state->queued_bytes;
+    if (__builtin_expect(!fits_window(in, bytes), 0)) {
+        in.client.read_size = ClientCore::kSmallRead;  // the rest of its burst stays in the socket
+        return in.wait_for_replies();
+    }
     const size_t under_way = in.client.cluster.forwarded_bytes;
-    if (!fits_window(in, bytes) ||
-        (under_way != 0 && under_way + bytes + in.args.size() * sizeof(std::string) > kMaxForwardedBytes))
+    if (under_way != 0 && under_way + bytes + in.args.size() * sizeof(std::string) > kMaxForwardedBytes)
         return in.wait_for_replies();
     // An older release may have joined since the client selected its database.
     if (__builtin_expect(selected_db(*in.client.state) != 0, 0) && !peers_.cluster.databases_enabled.load() &&

@@ -18,6 +18,8 @@ namespace {
 /// length that a peer only claims is given memory.
 constexpr size_t kLeastRead = 64u << 10;
 constexpr size_t kMostRead = 4u << 20;
+/// After a read of kLeastRead or more, so that a link keeps up with a peer whose turns are as long as ours.
+constexpr size_t kBusyRead = 256u << 10;
 /// A buffer that grew beyond this for one burst gives its memory back.
 constexpr size_t kKeptCapacity = 1u << 20;
 /// Sealed at once.
@@ -54,6 +56,8 @@ TcpBusLink::TcpBusLink(BusLinks& links, BusConnection connection)
 void TcpBusLink::start() {
     if (broken_) return;
     if (!socket_.watch()) return break_off(fmt::format("watching its socket: {}", std::strerror(errno)));
+    // A link carries the work of many clients, and its messages have deadlines.
+    socket_.serve_first();
     hand_on_frames();
     if (!broken_) links_.read_after_turn(*this);
 }
@@ -109,7 +113,7 @@ void TcpBusLink::on_writable() {
 void TcpBusLink::read_on() {
     if (reading_ || broken_) return;
     reading_ = true;
-    const size_t bytes = std::clamp(input_.size(), kLeastRead, kMostRead);
+    const size_t bytes = std::clamp(input_.size(), is_busy_ ? kBusyRead : kLeastRead, kMostRead);
     Buffer& into = tls_ ? tls_->incoming() : input_;
     socket_.read({into.prepare(bytes), bytes});
 }
@@ -121,6 +125,7 @@ void TcpBusLink::on_read(ssize_t result) {
     if (broken_) return;
     if (result == 0) return break_off("the peer closed it");
     if (result < 0) return break_off(fmt::format("reading: {}", std::strerror(static_cast<int>(-result))));
+    is_busy_ = static_cast<size_t>(result) >= kLeastRead;
     if (!take(static_cast<size_t>(result))) return;
     hand_on_frames();
     if (!broken_) links_.read_after_turn(*this);

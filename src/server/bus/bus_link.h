@@ -83,6 +83,7 @@ class TcpBusLink final : public BusLink, private SocketUser {
     Buffer input_, output_;
     unsigned stalled_ticks_ = 0;
     bool reading_ = false;
+    bool is_busy_ = false;  // the last read brought much
     bool is_read_held_ = false;
     bool awaiting_writable_ = false;
     bool flush_wanted_ = false;

@@ -96,7 +96,7 @@ void PolledSocket::note_read(ssize_t result, size_t offered) {
 void PolledSocket::enqueue_if_due() {
     if (is_due_ || fd_ < 0 || !(may_write_ || (may_read_ && interest_ != Interest::none))) return;
     is_due_ = true;
-    poller_.due_.push_back(this);
+    is_served_first_ ? poller_.due_.push_front(this) : poller_.due_.push_back(this);
 }
 
 // ---- the set

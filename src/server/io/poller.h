@@ -58,6 +58,8 @@ class PolledSocket {
     bool watch();
     void close();
     int fd() const { return fd_; }
+    /// The socket is then read in each serve() that finds it ready, however many others are waiting.
+    void serve_first() { is_served_first_ = true; }
 
     /// One read() or await_readable() at a time. `into` must stay in place until on_read().
     void read(std::span<char> into);
@@ -87,6 +89,7 @@ class PolledSocket {
     bool awaits_writable_ = false;
     bool watches_writable_ = false;
     bool may_write_ = false;  // and it was awaited
+    bool is_served_first_ = false;
     bool is_due_ = false;     // in Poller::due_
     bool is_sender_ = false;  // in Poller::senders_
 };

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 
 namespace torc {
 namespace {
@@ -57,6 +58,20 @@ class PollerTest : public testing::Test {
     Poller poller_;
     std::vector<std::unique_ptr<NotingUser>> users_;
 };
+
+TEST_F(PollerTest, ASocketThatIsServedFirstIsReadInEachTurn) {
+    for (int i = 0; i < 400; ++i) connect().peer_sends("abcdefghijkl");
+    NotingUser& link = connect();
+    link.socket.serve_first();
+    link.reads_on = false;
+    link.peer_sends("111122223333");
+    poller_.poll();
+    for (const std::string expected : {"1111|", "2222|", "3333|"}) {
+        turn();
+        EXPECT_EQ(std::exchange(link.noted, {}), expected);
+        link.socket.read(link.buffer);
+    }
+}
 
 TEST_F(PollerTest, OnlyAFullReadIsFollowedByAnotherAndThatInTheNextTurn) {
     NotingUser& user = connect();
