@@ -40,6 +40,12 @@ def rate_limiter(number: int) -> list[Command]:
     return [("GET", key), ("INCR", key), ("EXPIRE", key, 60), ("TTL", key)]
 
 
+def sliding_window(number: int) -> list[Command]:
+    key = f"window:{number % 25}"
+    return [("ZREMRANGEBYSCORE", key, 0, number - 100), ("ZCARD", key), ("ZADD", key, number, number),
+            ("EXPIRE", key, 60)]
+
+
 # The unit, and the most round trips allowed on three and on five leaderless nodes.
 PIPELINES: dict[str, tuple[Unit, dict[int, int]]] = {
     "SET": (lambda n: [("SET", f"key:{n}", VALUE)], {3: 2, 5: 3}),
@@ -48,6 +54,7 @@ PIPELINES: dict[str, tuple[Unit, dict[int, int]]] = {
     "SET, then PUBLISH": (lambda n: [("SET", f"key:{n}", VALUE), ("PUBLISH", "news", n)], {3: 4, 5: 6}),
     "GET, INCR, EXPIRE and TTL of 25 limiters": (lambda n: rate_limiter(n % 25), {3: 4, 5: 45}),
     "GET, INCR, EXPIRE and TTL of one limiter": (lambda _: rate_limiter(0), {3: 4, 5: 45}),
+    "ZREMRANGEBYSCORE, ZCARD, ZADD and EXPIRE of 25 limiters": (sliding_window, {3: 4, 5: 45}),
     "MSET of two keys": (lambda n: [("MSET", f"left:{n}", VALUE, f"right:{n}", VALUE)], {3: 4, 5: 6}),
     "DEL of two keys": (lambda n: [("DEL", f"left:{n}", f"right:{n}")], {3: 4, 5: 6}),
 }

@@ -49,7 +49,7 @@ def default_ring(program: str, name: str, round_trip: float = 0,
     """`name` is a key of RINGS. `round_trip` is in seconds; with 0 the nodes reach each other directly."""
     ring = RINGS[name]
     with Workplace("bench-ring") as root, contextlib.ExitStack() as stack:
-        cluster = MeasuredCluster(program, root)
+        cluster = MeasuredCluster(program, root, provisional=True)
         cluster.options = ["--cluster-enabled", "yes", *ring.directives, *directives]
         stack.callback(cluster.stop)
         if round_trip:

@@ -91,9 +91,9 @@ inline Routed Admission::admit_to_pipeline(const RouteInput& in) {
     // With a round trip for each push, the cluster would fall behind a primary that it replicates.
     if (concerns_connection_only(in.spec()) || in.client.state->source_epoch != 0) return Routed::here;
     constexpr int64_t kLongestReservationMs = 1000;
-    if (holds_for_any(in.client, in.spec(), may_wake_waiters))
-        in.client.cluster.may_reserve_until_ms = peers_.clock.now_ms() + kLongestReservationMs;
     ClusterClient& state = in.client.cluster;
+    if (holds_for_any(in.client, in.spec(), may_wake_waiters))
+        state.may_reserve_until_ms = peers_.clock.now_ms() + kLongestReservationMs;
     const PipelineStep step = pipeline_step_of(in, rules_, peers_.plans, path_to_leader_);
     // A read of this replica's copy hasn't taken the path to the coordinator. The next ones will.
     if (!state.reads.empty() && peers_.plans.ring().traits().has_one_coordinator && step.path &&

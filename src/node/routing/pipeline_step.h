@@ -7,7 +7,8 @@
 //   adds to a list, sorted set or stream         yes                       no
 //   any other (GET, SET, HSET)                   no                        no
 //
-// A transaction counts as the strictest of its commands.
+// A transaction counts as the strictest of its commands. Plain commands may pass a PUBLISH that is held
+// (hold_queue.h).
 //
 // Thread rule: the worker's thread.
 #pragma once

@@ -2,7 +2,7 @@
 //
 // Commands that take the same *path* run in order, so they never wait for each other here. Across paths, the
 // only way to keep the order is to wait for the earlier replies. node/routing/pipeline_step.h says which
-// commands are worth that round trip.
+// commands are worth that round trip, and node/routing/hold_queue.h lets others go on meanwhile.
 //
 // Thread rule: the connection's thread.
 #pragma once
