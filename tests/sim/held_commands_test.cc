@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "base/random/rng.h"
+#include "node/local/core/node_core.h"
 #include "tests/sim/pipelines_fixture.h"
 
 namespace torc {
@@ -34,6 +35,44 @@ TEST_F(HeldCommands, PushesWaitAndOtherWritesPass) {
         EXPECT_THAT(replies_of(client), ElementsAre("+OK", ":1", "+OK", ":1", ":1", ":1", ":2"));
         EXPECT_THAT(pipeline(3, {"LPOP " + list}), ElementsAre("b"));
     }
+}
+
+/// The push has run on this node, but no replica can acknowledge it.
+TEST_F(HeldCommands, AMessageWaitsForAPushOnItsOwnNode) {
+    const std::string list = keys_of({0, 2, 3}, 1).front();
+    const Connection subscriber = listen(0, "SUBSCRIBE news");
+    for (const unsigned replica : {2U, 3U}) cluster_.net.set_clog(0, replica, 100 * kMs);
+    begin(0, {"SET " + keys_of({1, 4}, 1).front() + " v", "RPUSH " + list + " job", "PUBLISH news ready"});
+    cluster_.run_for(80 * kMs);
+    ASSERT_THAT(pipeline(0, {"TORC.WITH R one LLEN " + list}), ElementsAre(":1"));
+    EXPECT_EQ(*subscriber.received, "");
+    EXPECT_TRUE(receives(subscriber, "ready"));
+}
+
+/// The last write passes the push, and one of its replicas is slow.
+TEST_F(HeldCommands, WaitIsAboutTheLastWriteOfThePipeline) {
+    cluster_.net.set_clog(3, 4, 600 * kMs);
+    const std::string list = keys_of({2, 0, 1}, 1).front(), last = keys_of({3, 0, 4}, 1).front();
+    EXPECT_THAT(pipeline(0, {slow_write(), "RPUSH " + list + " a", "SET " + last + " v", "WAIT 2 200"}),
+                ElementsAre("+OK", ":1", "+OK", ":1"));
+}
+
+TEST_F(HeldCommands, WaitaofAwaitsTheDiskForWritesThatRanLater) {
+    const Log& log = cluster_.machine(0).process->node().core().store->log();
+    for (const std::string& last :
+         {"RPUSH " + key_at(0) + " a", fmt::format("MSET {} v {} v", key_at(0, 1), key_at(0, 2))}) {
+        EXPECT_THAT(pipeline(0, {"SET " + keys_of({1, 2, 3}, 1).front() + " v", last, "WAITAOF 1 0 0"}),
+                    testing::Contains("*2"));
+        EXPECT_EQ(log.synced_lsn(), log.last_lsn()) << last;
+    }
+}
+
+TEST_F(HeldCommands, AMessageThatNoWriteHasPassedDelaysNoSubscriber) {
+    begin(0, {"SET " + key_at(1) + " v", "WAIT 3 0", "PUBLISH news never"});
+    cluster_.run_for(20 * kMs);
+    const Connection subscriber = connect(0);
+    write(subscriber, {"SUBSCRIBE news"});
+    EXPECT_THAT(read(subscriber, 100 * kMs), HasSubstr("subscribe"));
 }
 
 TEST_F(HeldCommands, KeepTheirDatabaseAndReplyMode) {

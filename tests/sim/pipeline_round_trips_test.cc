@@ -22,7 +22,8 @@ class PipelineRoundTrips : public PipelinesFixture, public testing::WithParamInt
     static constexpr size_t kCommands = 100;
 
     PipelineRoundTrips()
-        : PipelinesFixture(GetParam().nodes, GetParam().is_linearizable ? Lines{"--cluster-linearizable", "yes"} : Lines{}) {
+        : PipelinesFixture(GetParam().nodes,
+                           GetParam().is_linearizable ? Lines{"--cluster-linearizable", "yes"} : Lines{}) {
         delay_all_links(kRoundTripUs / 2);
     }
 

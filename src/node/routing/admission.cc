@@ -79,8 +79,9 @@ Routed Admission::admit(const RouteInput& in) {
     if (__builtin_expect(state.forwards != 0, 0) && !state.attempt.joined) {
         const bool write = rules_.is_write(in);
         // Requests that took another way, or went by an older topology, must be answered first.
+        const bool needs_data = uses_data(in.spec()) || in.spec().spread == Spread::wait;
         if (!state.may_follow(write, peers_.plans.topology().version) ||
-            (state.must_queue_here(write) && uses_data(in.spec()) && !is_plain(in)))
+            (state.must_queue_here(write) && needs_data && !is_plain(in)))
             return in.wait_for_replies();
     }
     if (!replies.empty() && rules_.is_write(in)) state.last_write_reply = replies.next_number();
@@ -113,7 +114,10 @@ inline Routed Admission::admit_to_pipeline(const RouteInput& in) {
     if (!state.must_hold || !is_message(in, step)) state.pipeline.add(step);
     if (state.must_hold && (state.held == nullptr || state.held->empty()))
         state.held = std::make_shared<HoldQueue>(peers_.plans.topology().version);
-    if (state.held != nullptr) state.held->note_step(step, in.client.replies->next_number());
+    if (state.held == nullptr) return Routed::here;
+    state.held->note_step(step, in.client.replies->next_number());
+    if (!state.must_hold && state.held->has_messages() && rules_.is_write(in))
+        state.held->note_passed_messages(rules_.held_messages());
     return Routed::here;
 }
 

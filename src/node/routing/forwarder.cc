@@ -83,6 +83,7 @@ NodeId Forwarder::target_of(const ForwardedRequest& request) const {
 Forwarder::Booking Forwarder::begin_forward(ClientCore& client, ForwardedRequest& request, uint64_t reply) {
     ClusterClient& state = client.cluster;
     Booking booking{.bytes = queued_bytes(request),
+                    .writes = request.write,
                     .is_to_self = request.is_on_path && target_of(request) == peers_.cluster.self};
     state.begin_forward(request.write, peers_.plans.topology().version);
     state.forwarded_bytes += booking.bytes;
@@ -100,7 +101,11 @@ void Forwarder::end_forward(ClientCore& client, Booking booking, std::string_vie
     ClusterClient& state = client.cluster;
     state.end_forward();
     state.forwarded_bytes -= booking.bytes;
-    state.forwards_to_self -= booking.is_to_self ? 1 : 0;
+    if (booking.is_to_self) {
+        --state.forwards_to_self;
+        if (booking.writes)
+            client.state->last_write_lsn = peers_.local.store().log().last_lsn();  // for WAITAOF
+    }
     if (booking.place == 0) return;
     if (const auto order = retry_orders_.find(client.state->id); order != retry_orders_.end())
         order->second.note_ended(booking.place, reply.starts_with('-'));
@@ -114,16 +119,21 @@ RetryOrder* Forwarder::retry_order_of(const ForwardedRequest& request) {
 Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
     take_client_fields(request, client);
     request.local = client.state->local;
-    if (client.feeder != nullptr) limit_relay(client, request);
-    send_whole(client, std::move(request), reserve_reply(client));
+    if (client.feeder != nullptr)
+        limit_relay(client, request);
+    else
+        note_whole_write(client.cluster, request);
+    const uint64_t reply = reserve_reply(client);
+    if (request.is_on_path) client.replies->note_sent_to(reply, target_of(request));
+    send_whole(client, std::move(request), reply);
     return Routed::elsewhere;
 }
 
 Routed Forwarder::hold(ClientCore& client, ForwardedRequest&& request) {
     take_client_fields(request, client);
     request.is_on_path = true;
-    std::shared_ptr<void> mark =
-        request.keys.empty() ? rules_.held_messages().add() : peers_.handover.split_command_mark();
+    note_whole_write(client.cluster, request);
+    std::shared_ptr<void> mark = request.keys.empty() ? nullptr : peers_.handover.split_command_mark();
     client.cluster.forwarded_bytes += queued_bytes(request);
     const NodeId target = target_of(request);
     client.cluster.held->push({std::move(request), reserve_reply(client), target, std::move(mark)});
@@ -135,12 +145,15 @@ void Forwarder::release_held(ClientCore& client) {
     ClusterClient& state = client.cluster;
     HoldQueue& queue = *state.held;
     while (!queue.empty()) {
-        const NodeId target = state.forwards_astray ? 0 : target_of(queue.front().request);
+        const HoldQueue::Command& next = queue.front();
+        const NodeId path = next.is_message() ? HoldQueue::kSubscribers : target_of(next.request);
         const bool is_strict = state.forwards_astray || queue.topology() != peers_.plans.topology().version;
-        if (const auto awaited = queue.awaited_reply(*client.replies, target, is_strict))
+        if (const auto awaited =
+                queue.awaited_reply(*client.replies, state.forwards_astray ? 0 : path, is_strict))
             return client.replies->wake_at(*awaited);
         HoldQueue::Command command = queue.pop();
         state.forwarded_bytes -= queued_bytes(command.request);
+        client.replies->note_sent_to(command.reply, path);
         send_whole(client, std::move(command.request), command.reply, std::move(command.mark));
     }
     state.held = nullptr;
@@ -174,6 +187,12 @@ void Forwarder::note_write(ClusterClient& state, ForwardedRequest& request) cons
     }
 }
 
+void Forwarder::note_whole_write(ClusterClient& state, ForwardedRequest& request) const {
+    if (!request.write) return;
+    state.forget_writes();
+    note_write(state, request);
+}
+
 /// Makes the first attempt of a command that isn't split. `reply` is its number in the client's queue.
 void Forwarder::send_whole(ClientCore& client, ForwardedRequest&& request, uint64_t reply,
                            std::shared_ptr<void> mark) {
@@ -183,14 +202,9 @@ void Forwarder::send_whole(ClientCore& client, ForwardedRequest&& request, uint6
     // An earlier read of another key may be sent again, and would then take effect after this write.
     request.finishable =
         !state.forwards_resendable && !request.waits && !request.transaction && client.feeder == nullptr;
-    if (request.write && client.feeder == nullptr) {
-        state.forget_writes();
-        note_write(state, request);
-    }
     if (state.forwards >= kSlowCoordinatorWindow &&
         has_slow_coordinator(peers_, peers_.plans.plan(request.shard), request.write))
         state.forwards_astray = state.forwards_write = true;  // the next command waits for all replies
-    if (request.is_on_path) client.replies->note_sent_to(reply, target_of(request));
     request.done = [this, ticket = ReplyTicket(client.replies, reply), booking](std::string_view bytes) {
         if (ClientCore* const origin = ticket.client()) {
             if (origin->cluster.waits_elsewhere)

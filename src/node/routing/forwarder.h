@@ -83,12 +83,14 @@ class Forwarder {
     struct Booking {
         RetryOrder::Place place = 0;
         uint32_t bytes = 0;  // at most UINT32_MAX of them
+        bool writes = false;
         bool is_to_self = false;
     };
 
     NodeId target_of(const ForwardedRequest& request) const;
     void send_whole(ClientCore& client, ForwardedRequest&& request, uint64_t reply,
                     std::shared_ptr<void> mark = nullptr);
+    void note_whole_write(ClusterClient& state, ForwardedRequest& request) const;
     void limit_relay(ClientCore& client, ForwardedRequest& request) const;
     Booking begin_forward(ClientCore& client, ForwardedRequest& request, uint64_t reply);
     void end_forward(ClientCore& client, Booking booking, std::string_view reply);

@@ -1,20 +1,14 @@
 #include "node/routing/hold_queue.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace torc {
-namespace {
-
-bool is_message(const HoldQueue::Command& command) {
-    return command.request.keys.empty();
-}
-
-}  // namespace
 
 bool HoldQueue::has_path(NodeId node) const {
     return !has_only_messages() && std::ranges::any_of(entries_, [node](const Entry& entry) {
-        return entry.command.node == node && !is_message(entry.command);
+        return entry.command.node == node && !entry.command.is_message();
     });
 }
 
@@ -25,8 +19,15 @@ void HoldQueue::note_step(const PipelineStep& step, uint64_t reply) {
     run_begin_ = reply;
 }
 
+/// The last message stands for all, since they leave in order.
+void HoldQueue::note_passed_messages(HeldMessages& all) {
+    const auto is_message = [](const Entry& entry) { return entry.command.is_message(); };
+    Command& last = std::ranges::find_if(entries_ | std::views::reverse, is_message)->command;
+    if (last.mark == nullptr) last.mark = all.add();
+}
+
 void HoldQueue::push(Command command) {
-    messages_ += is_message(command) ? 1 : 0;
+    messages_ += command.is_message() ? 1 : 0;
     entries_.push_back({std::move(command), follows_earlier_ ? run_begin_ : 0});
 }
 
@@ -41,7 +42,7 @@ std::optional<uint64_t> HoldQueue::awaited_reply(const ReplyQueue& replies, Node
 HoldQueue::Command HoldQueue::pop() {
     Command command = std::move(entries_.front().command);
     entries_.pop_front();
-    messages_ -= is_message(command) ? 1 : 0;
+    messages_ -= command.is_message() ? 1 : 0;
     return command;
 }
 

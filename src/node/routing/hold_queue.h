@@ -19,6 +19,7 @@
 
 #include "node/local/clients/pipeline_order.h"
 #include "node/local/clients/reply_queue.h"
+#include "node/local/pubsub/held_messages.h"
 #include "node/routing/forwarded_request.h"
 
 namespace torc {
@@ -28,11 +29,16 @@ class HoldQueue {
     /// A longer queue stops the connection. After a failover its commands may have to go one at a time.
     static constexpr size_t kMaxCommands = 256;
 
+    /// Stands for the target of messages. One may follow another at once, but not a write that is unanswered.
+    static constexpr NodeId kSubscribers = ~NodeId{0};
+
     struct Command {
         ForwardedRequest request;
         uint64_t reply = 0;                    // its number in the ReplyQueue
         NodeId node = 0;                       // its target when it was held
         std::shared_ptr<void> mark = nullptr;  // kept until it has its reply
+
+        bool is_message() const { return request.keys.empty(); }
     };
 
     /// `topology` is the version by which the commands' paths are known.
@@ -48,6 +54,8 @@ class HoldQueue {
 
     /// Call it for each command that is admitted while the queue exists, whether it is held or not.
     void note_step(const PipelineStep& step, uint64_t reply);
+    /// Call it when a write passes the queue, which must have messages. They then count as held on this node.
+    void note_passed_messages(HeldMessages& all);
     /// Appends the command of the last step.
     void push(Command command);
 

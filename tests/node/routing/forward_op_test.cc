@@ -374,17 +374,17 @@ TEST_F(Errands, AFlushIsTriedAgainAfterItsClientHasLeft) {
 TEST_F(Errands, AClientThatPipelinesWithoutEndWaits) {
     begin();
     std::string commands;
-    for (size_t i = 0; i < ReplyQueue::kMost + 500; ++i) commands += "GET " + key_ + "\r\n";
+    for (size_t i = 0; i < 3000; ++i) commands += "GET " + key_ + "\r\n";
     client_->send_only(commands);
     settle();
     const std::vector<Sent> first = sent_to(kB, BusKind::forward);
-    EXPECT_EQ(first.size(), ReplyQueue::kMost);
+    ASSERT_THAT(first.size(), testing::AllOf(testing::Gt(2000U), testing::Lt(2100U)));  // the window
     std::string frame;
     append_frame_head(frame, {ring.cluster_id, ring.epoch});
     for (const Sent& sent : first) append_message(frame, ForwardReply{sent.op(), BusStatus::done, "$-1\r\n"});
     feed(*link_of(kB), frame);
     EXPECT_EQ(client_->take().size(), first.size() * 5);
-    EXPECT_THAT(sent_to(kB, BusKind::forward), SizeIs(500));
+    EXPECT_THAT(sent_to(kB, BusKind::forward), SizeIs(3000 - first.size()));
 }
 
 TEST_F(Errands, SpreadCommandsAreTakenApartAndPutTogether) {

@@ -60,7 +60,9 @@ bool ReadGroup::takes(const ShardPlan& plan, Consistency level) const {
 void ReadGroup::add(ClientCore& client, ShardId shard, Args args, std::string_view key, uint64_t digest,
                     uint64_t reply, std::optional<uint64_t> other_writes) {
     if (clients_.empty() || clients_.back() != client.replies) clients_.push_back(client.replies);
-    deadline_ms = std::min(deadline_ms, born_ns_ / 1'000'000 + peers_.replica_timeout_ms(client));
+    // All reads share the deadline, so a forwarded one that is late must not cut it further.
+    if (client.cluster.request.deadline_ms != 0)
+        deadline_ms = born_ns_ / 1'000'000 + peers_.clock.request_timeout_ms() * 3 / 4;
     peers_.hedging.begun();
     Read read;
     read.reply = reply;

@@ -1,5 +1,5 @@
-// The PUBLISH commands that this node's connections hold back (node/routing/hold_queue.h). A later write of
-// their pipeline may be visible already. A client that has seen that write, and then subscribes or
+// The PUBLISH commands that this node's connections hold back (node/routing/hold_queue.h), and that a later
+// write of their pipeline has passed. A client that has seen that write, and then subscribes or
 // unsubscribes here, waits for these messages, so each reaches those who listened when it was parsed.
 //
 // Thread-safe.

@@ -143,9 +143,15 @@ TEST_F(ReadGroups, SoIsOneThatOpensAGroupTooMany) {
     begin();
     Connection& other = connect();
     std::string reads;
-    for (unsigned i = 0; i < 8 * OpTable::kParts; ++i) reads += "GET " + keys_[0] + "\r\n";
+    for (unsigned i = 0; i < 8 * OpTable::kParts / 128; ++i) reads += "GET " + keys_[0] + "\r\n";
+    std::vector<Connection*> readers(128);  // one connection alone would fill the thread's window
+    for (Connection*& reader : readers) reader = &connect();
     workers[0]->begin_turn();
-    client_->client->input().append(reads + "GET " + keys_[1] + "\r\n");
+    for (Connection* const reader : readers) {
+        reader->client->input().append(reads);
+        reader->client->on_input();
+    }
+    client_->client->input().append("GET " + keys_[1] + "\r\n");
     client_->client->on_input();
     other.client->input().append("SET " + keys_[1] + " y\r\n");
     other.client->on_input();
