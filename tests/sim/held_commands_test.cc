@@ -18,6 +18,13 @@ class HeldCommands : public PipelinesFixture {
     HeldCommands() : PipelinesFixture(5) {}
 
     std::string key_at(unsigned machine, size_t number = 0) { return keys_of({machine}, number + 1).back(); }
+    /// The machine that is the key's replica at that place.
+    unsigned replica_of(const std::string& key, size_t place) {
+        const NodeId id = core(0).topology()->ring->owners(shard_of(key_slot(key)))[place];
+        unsigned machine = 0;
+        while (cluster_.machine(machine).id != id) ++machine;
+        return machine;
+    }
     std::string slow_write() {
         cluster_.net.set_clog(0, 1, 150 * kMs);
         return "SET " + key_at(1) + " v";
@@ -37,13 +44,13 @@ TEST_F(HeldCommands, PushesWaitAndOtherWritesPass) {
     }
 }
 
-/// The push has run on this node, but no replica can acknowledge it.
+/// The push has run on this node, but no replica has acknowledged it yet.
 TEST_F(HeldCommands, AMessageWaitsForAPushOnItsOwnNode) {
-    const std::string list = keys_of({0, 2, 3}, 1).front();
+    const std::string list = key_at(0);
     const Connection subscriber = listen(0, "SUBSCRIBE news");
-    for (const unsigned replica : {2U, 3U}) cluster_.net.set_clog(0, replica, 100 * kMs);
-    begin(0, {"SET " + keys_of({1, 4}, 1).front() + " v", "RPUSH " + list + " job", "PUBLISH news ready"});
-    cluster_.run_for(80 * kMs);
+    delay_all_links(40 * kMs);
+    begin(0, {"SET " + key_at(1) + " v", "RPUSH " + list + " job", "PUBLISH news ready"});
+    cluster_.run_for(200 * kMs);
     ASSERT_THAT(pipeline(0, {"TORC.WITH R one LLEN " + list}), ElementsAre(":1"));
     EXPECT_EQ(*subscriber.received, "");
     EXPECT_TRUE(receives(subscriber, "ready"));
@@ -51,9 +58,9 @@ TEST_F(HeldCommands, AMessageWaitsForAPushOnItsOwnNode) {
 
 /// The last write passes the push, and one of its replicas is slow.
 TEST_F(HeldCommands, WaitIsAboutTheLastWriteOfThePipeline) {
-    cluster_.net.set_clog(3, 4, 600 * kMs);
-    const std::string list = keys_of({2, 0, 1}, 1).front(), last = keys_of({3, 0, 4}, 1).front();
-    EXPECT_THAT(pipeline(0, {slow_write(), "RPUSH " + list + " a", "SET " + last + " v", "WAIT 2 200"}),
+    const std::string last = key_at(3);
+    cluster_.net.set_clog(3, replica_of(last, replica_of(last, 2) == 0 ? 1 : 2), 900 * kMs);
+    EXPECT_THAT(pipeline(0, {slow_write(), "RPUSH " + key_at(2) + " a", "SET " + last + " v", "WAIT 2 200"}),
                 ElementsAre("+OK", ":1", "+OK", ":1"));
 }
 
@@ -61,8 +68,7 @@ TEST_F(HeldCommands, WaitaofAwaitsTheDiskForWritesThatRanLater) {
     const Log& log = cluster_.machine(0).process->node().core().store->log();
     for (const std::string& last :
          {"RPUSH " + key_at(0) + " a", fmt::format("MSET {} v {} v", key_at(0, 1), key_at(0, 2))}) {
-        EXPECT_THAT(pipeline(0, {"SET " + keys_of({1, 2, 3}, 1).front() + " v", last, "WAITAOF 1 0 0"}),
-                    testing::Contains("*2"));
+        EXPECT_THAT(pipeline(0, {"SET " + key_at(1) + " v", last, "WAITAOF 1 0 0"}), testing::Contains("*2"));
         EXPECT_EQ(log.synced_lsn(), log.last_lsn()) << last;
     }
 }

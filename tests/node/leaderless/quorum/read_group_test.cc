@@ -142,13 +142,15 @@ TEST_F(ReadGroups, AReadIsAskedForBetweenTheWritesBeforeAndAfterIt) {
 TEST_F(ReadGroups, SoIsOneThatOpensAGroupTooMany) {
     begin();
     Connection& other = connect();
-    std::string reads;
-    for (unsigned i = 0; i < 8 * OpTable::kParts / 128; ++i) reads += "GET " + keys_[0] + "\r\n";
-    std::vector<Connection*> readers(128);  // one connection alone would fill the thread's window
+    // The last reads exceed the thread's window, so each comes from a connection of its own.
+    std::vector<Connection*> readers(100);
     for (Connection*& reader : readers) reader = &connect();
+    const std::string read = "GET " + keys_[0] + "\r\n";
+    for (size_t i = readers.size(); i < 8 * OpTable::kParts; ++i)
+        readers.front()->client->input().append(read);
     workers[0]->begin_turn();
     for (Connection* const reader : readers) {
-        reader->client->input().append(reads);
+        reader->client->input().append(read);
         reader->client->on_input();
     }
     client_->client->input().append("GET " + keys_[1] + "\r\n");
