@@ -40,7 +40,7 @@ enum class BusKind : uint8_t {
     sync = 11,        // is your log synced?     -> ack, when it is
     question = 12,    // do you send me your writes?  -> sending, on the same link
     sending = 13,
-    doubt = 14,      // this node is held for down, and others decide for it
+    doubt = 14,      // fences a node that has been replaced as coordinator
     publish = 15,    // to who listens at the receiver
     users = 16,      // node/local/core/shared_users.h
     patch = 17,      // a merge of what has changed in cells  -> ack

@@ -78,8 +78,8 @@ Routed Admission::admit(const RouteInput& in) {
     }
     if (__builtin_expect(state.forwards != 0, 0) && !state.attempt.joined) {
         const bool write = rules_.is_write(in);
-        // Requests that took another way, or went by an older topology, must be answered first.
         const bool needs_data = uses_data(in.spec()) || in.spec().spread == Spread::wait;
+        // Requests that took another way, or went by an older topology, must be answered first.
         if (!state.may_follow(write, peers_.plans.topology().version) ||
             (state.must_queue_here(write) && needs_data && !is_plain(in)))
             return in.wait_for_replies();

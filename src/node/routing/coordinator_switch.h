@@ -32,7 +32,8 @@ class CoordinatorSwitch {
     /// For a command that needs several slots while they have different coordinators. Returns Routed::wait,
     /// or refuses it with CROSSSLOT or TRYAGAIN.
     Routed wait_for_one_coordinator(const RouteInput& in);
-    /// The same for Route::need_one_coordinator. On a provisional ring it waits for the mode `one`.
+    /// Takes Route::need_one_coordinator. A provisional ring has one coordinator already, so there the
+    /// command waits for the mode `one`. On any other ring this calls wait_for_one_coordinator().
     Routed wait_for_switch(const RouteInput& in);
     /// For a command that may touch any key, on a ring with one coordinator. Returns Routed::wait during a
     /// handover, and else Routed::here. A handover that is stuck holds such commands back only once.

@@ -129,14 +129,18 @@ Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
     return Routed::elsewhere;
 }
 
+NodeId Forwarder::path_of_held(const ForwardedRequest& request) const {
+    return request.keys.empty() ? HoldQueue::kSubscribers : target_of(request);
+}
+
 Routed Forwarder::hold(ClientCore& client, ForwardedRequest&& request) {
     take_client_fields(request, client);
     request.is_on_path = true;
     note_whole_write(client.cluster, request);
     std::shared_ptr<void> mark = request.keys.empty() ? nullptr : peers_.handover.split_command_mark();
     client.cluster.forwarded_bytes += queued_bytes(request);
-    const NodeId target = target_of(request);
-    client.cluster.held->push({std::move(request), reserve_reply(client), target, std::move(mark)});
+    const NodeId path = path_of_held(request);
+    client.cluster.held->push({std::move(request), reserve_reply(client), path, std::move(mark)});
     release_held(client);
     return Routed::elsewhere;
 }
@@ -145,8 +149,7 @@ void Forwarder::release_held(ClientCore& client) {
     ClusterClient& state = client.cluster;
     HoldQueue& queue = *state.held;
     while (!queue.empty()) {
-        const HoldQueue::Command& next = queue.front();
-        const NodeId path = next.is_message() ? HoldQueue::kSubscribers : target_of(next.request);
+        const NodeId path = path_of_held(queue.front().request);
         const bool is_strict = state.forwards_astray || queue.topology() != peers_.plans.topology().version;
         if (const auto awaited =
                 queue.awaited_reply(*client.replies, state.forwards_astray ? 0 : path, is_strict))

@@ -79,7 +79,7 @@ class Forwarder {
     void forget(ClientCore& client);
 
   private:
-    /// What a request has added to its connection's state, until it ends.
+    /// Tells end_forward() how to take a request out of its connection's counters.
     struct Booking {
         RetryOrder::Place place = 0;
         uint32_t bytes = 0;  // at most UINT32_MAX of them
@@ -88,6 +88,7 @@ class Forwarder {
     };
 
     NodeId target_of(const ForwardedRequest& request) const;
+    NodeId path_of_held(const ForwardedRequest& request) const;
     void send_whole(ClientCore& client, ForwardedRequest&& request, uint64_t reply,
                     std::shared_ptr<void> mark = nullptr);
     void note_whole_write(ClusterClient& state, ForwardedRequest& request) const;

@@ -7,9 +7,8 @@
 namespace torc {
 
 bool HoldQueue::has_path(NodeId node) const {
-    return !has_only_messages() && std::ranges::any_of(entries_, [node](const Entry& entry) {
-        return entry.command.node == node && !entry.command.is_message();
-    });
+    return !has_only_messages() &&
+           std::ranges::any_of(entries_, [node](const Entry& entry) { return entry.command.node == node; });
 }
 
 void HoldQueue::note_step(const PipelineStep& step, uint64_t reply) {

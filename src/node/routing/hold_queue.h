@@ -35,10 +35,10 @@ class HoldQueue {
     struct Command {
         ForwardedRequest request;
         uint64_t reply = 0;                    // its number in the ReplyQueue
-        NodeId node = 0;                       // its target when it was held
+        NodeId node = 0;                       // its target when it was held, or kSubscribers
         std::shared_ptr<void> mark = nullptr;  // kept until it has its reply
 
-        bool is_message() const { return request.keys.empty(); }
+        bool is_message() const { return node == kSubscribers; }
     };
 
     /// `topology` is the version by which the commands' paths are known.

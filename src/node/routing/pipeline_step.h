@@ -27,10 +27,6 @@ inline bool concerns_connection_only(const CommandSpec& spec) {
            (spec.categories & (kCatConnection | kCatTransaction)) != 0;
 }
 
-inline bool changes_subscriptions(const CommandSpec& spec) {
-    return (spec.flags & kPubsub) != 0 && (spec.flags & kChangesConnection) != 0;
-}
-
 /// Gives the path of a command on linearizable keys of a shard.
 using PathToLeader = std::function<CommandPath(ShardId)>;
 

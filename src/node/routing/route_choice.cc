@@ -110,8 +110,7 @@ Route without_keys(const RingFacts& ring, const CommandSpec& spec, const Command
     if (spec.gather == GatherKind::key_counts) return Route::key_counts;
     if (command.may_touch_any_key && ring.mode.has_one_coordinator) return Route::one_coordinator;
     if (runs_queue(spec)) return command.watches_on_coordinator ? Route::coordinator : Route::here;
-    const bool subscribes = (spec.flags & kPubsub) != 0 && (spec.flags & kChangesConnection) != 0;
-    return subscribes || (spec.flags & kFast) != 0 ? Route::here : Route::here_in_order;
+    return changes_subscriptions(spec) || (spec.flags & kFast) != 0 ? Route::here : Route::here_in_order;
 }
 
 Route to_coordinators(const RingFacts& ring, const CommandSpec& spec, const CommandFacts& command) {

@@ -106,4 +106,9 @@ struct CommandFacts {
 
 Route choose_route(const RingFacts& ring, const CommandSpec& spec, const CommandFacts& command);
 
+/// True for SUBSCRIBE, UNSUBSCRIBE and the like.
+inline bool changes_subscriptions(const CommandSpec& spec) {
+    return (spec.flags & kPubsub) != 0 && (spec.flags & kChangesConnection) != 0;
+}
+
 }  // namespace torc

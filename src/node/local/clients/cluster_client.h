@@ -196,8 +196,8 @@ struct ClusterClient {
     // ---- the connection: its commands take effect in their order, wherever they run
     PipelineOrder pipeline;
     std::shared_ptr<HoldQueue> held;  // null while no command is held
-    uint64_t last_write_reply =
-        0;  // in the ReplyQueue: of the latest write that was routed behind other commands
+    /// The reply number of the latest write that was routed while other commands were in flight.
+    uint64_t last_write_reply = 0;
     Publisher last_publisher = Publisher::none;
     int64_t may_reserve_until_ms = 0;  // monotonic: its last push may have reserved keys until then (key_waits.h)
     int64_t forwards_reads_until_ms = 0;  // monotonic: it has pipelined a command behind a read of this replica
