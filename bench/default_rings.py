@@ -20,6 +20,7 @@ class Ring(NamedTuple):
 RINGS = {
     "three": Ring(3),
     "three-one-coordinator": Ring(3, ("--cluster-coordinators", "one")),
+    "three-all-coordinating": Ring(3, ("--cluster-coordinators", "all")),
     "five": Ring(5),
     "three-linearizable": Ring(3, ("--cluster-linearizable", "yes"), is_linearizable=True),
     "five-linearizable": Ring(5, is_linearizable=True),

@@ -83,6 +83,7 @@ enum CommandFlag : uint64_t {
     kTakesPayload = 1ull << 38,   // unless args[3] is a dumped string, it needs peers that know collections
     kShutsDown = 1ull << 39,      // saves first unless NOSAVE or ABORT is given, so a busy script prevents it
     kKeepsCaching = 1ull << 49,   // doesn't use up a preceding CLIENT CACHING
+    kShowsUse = 1ull << 29,       // tells when or how often its key was used
     kCountsKeys = 1ull << 31,     // after a start it waits until the keys in tables are counted
     kChangesConnection = 1ull << 30,  // in a way that affects later commands: it is never forwarded
     kRunsOnNamedNode = 1ull << 50,    // TORC.ON may send it; it must not ask whether its client is local

@@ -87,6 +87,21 @@ TEST_F(ProvisionalRing, TheFirstSlotMapHasAllPrimariesOrComesInTimeWithoutAMajor
     EXPECT_THAT(nodes, testing::AllOf(testing::Not(HasSubstr("slave")), testing::EndsWith("+PONG\r\n")));
 }
 
+TEST_F(ProvisionalRing, CommandsThatWaitForAHandoverGoOnWhenItEnds) {
+    form(3);
+    const auto run_with_one_shard_behind = [&](int64_t ms) {
+        for (; ms > 0; --ms, cluster_.run_for(kMs)) core(0).unsettle(shard_of(key_slot("a")));
+    };
+    run_with_one_shard_behind(500);
+    const Reply paused = send(0, 1, "MSET a 1 b 2");
+    run_with_one_shard_behind(500);
+    ASSERT_EQ(*paused, "");
+    send(2, 1, "CLUSTER SLOTS");
+    run_with_one_shard_behind(2000);
+    ASSERT_EQ(ring(0).mode(), RingMode::undecided);
+    EXPECT_EQ(*paused, "+OK\r\n");
+}
+
 TEST_F(ProvisionalRing, ANodeOfAnOlderReleaseNeverSeesIt) {
     form(1);
     cluster_.net.bus_version = bus_since::kProvisional - 1;
@@ -154,7 +169,8 @@ class ProvisionalRingEnds : public ProvisionalRing, public testing::WithParamInt
         else if (cluster_.size() == 3)
             start_machine(GetParam().datacenter);
     }
-    /// Increments one of some keys through each running node of the first three, every 20 ms.
+    /// Increments one of some keys through each running node of the first three, every 20 ms. One of them
+    /// also gets an MSET.
     void count_for(int64_t us) {
         for (int64_t end = cluster_.events.now_us() + us; cluster_.events.now_us() < end;
              cluster_.run_for(20 * kMs)) {
@@ -162,6 +178,7 @@ class ProvisionalRingEnds : public ProvisionalRing, public testing::WithParamInt
             for (const unsigned machine : {0, 1, 2})
                 if (cluster_.machine(machine).process != nullptr)
                     replies_[key].push_back(send(machine, 1 + rounds_ % 2, "INCR " + key));
+            if (cluster_.machine(2).process != nullptr) msets_.push_back(send(2, 1, "MSET m1 v m2 v m3 v"));
         }
     }
     void count_until_it_has_ended() {
@@ -207,6 +224,7 @@ class ProvisionalRingEnds : public ProvisionalRing, public testing::WithParamInt
 
     Reply cause_ = std::make_shared<std::string>();
     std::map<std::string, std::vector<Reply>> replies_;
+    std::vector<Reply> msets_;
     unsigned rounds_ = 0;
 };
 
@@ -221,6 +239,7 @@ TEST_P(ProvisionalRingEnds, WithoutAnErrorAndLogsWhy) {
     EXPECT_THAT(log, HasSubstr(GetParam().logged));
     EXPECT_THAT(*cause_, testing::Not(testing::StartsWith("-")));
     EXPECT_THAT(check_counts(), testing::IsEmpty());
+    EXPECT_THAT(msets_, testing::Each(testing::Pointee(testing::Eq("+OK\r\n"))));
 }
 
 TEST_P(ProvisionalRingEnds, WhileTheCoordinatorDies) {

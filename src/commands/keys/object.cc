@@ -83,9 +83,11 @@ constexpr uint64_t kReadSlow = kCatKeyspace | kCatRead | kCatSlow;
 
 constexpr CommandSpec kSubcommands[] = {
     with_events({"encoding", 3, kReadonly, kReadSlow, kKeyIsSecond, encoding}, {'g', events_without_misses}),
-    with_events({"freq", 3, kReadonly, kReadSlow, kKeyIsSecond, frequency}, {'g', events_without_misses}),
+    with_events({"freq", 3, kReadonly | kShowsUse, kReadSlow, kKeyIsSecond, frequency},
+                {'g', events_without_misses}),
     {"help", 2, kLoading | kStale, kCatKeyspace | kCatSlow, {}, help},
-    with_events({"idletime", 3, kReadonly, kReadSlow, kKeyIsSecond, idletime}, {'g', events_without_misses}),
+    with_events({"idletime", 3, kReadonly | kShowsUse, kReadSlow, kKeyIsSecond, idletime},
+                {'g', events_without_misses}),
     with_events({"refcount", 3, kReadonly, kReadSlow, kKeyIsSecond, refcount}, {'g', events_without_misses}),
 };
 

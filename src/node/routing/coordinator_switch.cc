@@ -110,7 +110,11 @@ bool CoordinatorSwitch::pause(ClientCore& client, PausedClients::Condition is_ov
 }
 
 bool CoordinatorSwitch::pause(ClientCore& client) {
-    return pause(client, [this] { return has_one_coordinator() || !is_coming(); });
+    const auto is_one = [this] { return peers_.plans.ring().traits().has_one_coordinator; };
+    // If all nodes begin to coordinate, the handover never ends, and the command needs another route.
+    return pause(client, [this, is_one, was_one = is_one()] {
+        return has_one_coordinator() || !is_coming() || (was_one && !is_one());
+    });
 }
 
 }  // namespace torc

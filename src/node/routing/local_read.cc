@@ -14,11 +14,6 @@ bool is_blocking_read(const RouteInput& in) {
            std::ranges::any_of(in.args, [](std::string_view word) { return word_is(word, "block"); });
 }
 
-/// True for OBJECT IDLETIME and OBJECT FREQ.
-bool shows_use(const CommandSpec& spec) {
-    return spec.name == "idletime" || spec.name == "freq";
-}
-
 }  // namespace
 
 LocalRead::LocalRead(PeerLayer& peers, const RouteInput& in, bool is_atomic)
@@ -57,7 +52,7 @@ bool LocalRead::may_skip_coordinator() const {
         peers_.clock.now_ms() < client.cluster.may_reserve_until_ms)
         return false;
     return client.cluster.forwards == 0 && client.cluster.watch.node == 0 && client.state->watch == nullptr &&
-           !(peers_.local.evicts() && shows_use(in_.spec())) && !runs_script(in_.spec()) &&
+           !(peers_.local.evicts() && (in_.spec().flags & kShowsUse) != 0) && !runs_script(in_.spec()) &&
            peers_.levels.level(client, true) != Consistency::one;
 }
 

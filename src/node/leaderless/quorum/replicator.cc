@@ -125,7 +125,7 @@ bool Replicator::is_first_reply_confirmed(ClientCore& client) const {
     FirstRead* const first = client.cluster.request.first_read.get();
     if (first == nullptr || !client.cluster.attempt.joined) return false;
     const std::vector<KeyRef>& keys = peers_.local.run().known;
-    // A purge counts as a merge into the shard, and must not make a read of another key fail.
+    // A merge into another key of the shard must not make a read fail that a write has passed.
     first->was_current = first->followed_repair ||
                          first->merges == merges_in_shards_of(keys, peers_.cluster) ||
                          (first->other_writes && first->other_writes == hash_of_other_writes(keys.front()));

@@ -260,9 +260,9 @@ test("node-redis and expired events: who listens hears a session end", async () 
   const listener = await nodeRedis();
   const ended = [];
   await listener.subscribe("__keyevent@0__:expired", (key) => ended.push(key));
-  // A failover may lose an event, so one of several will do.
+  // A failover may lose an event, so most of them will do.
   for (let index = 0; index < 200; index++) await insist(() => client.set(`early:${index}`, "x", { PX: 100 }));
-  await until(() => ended.some((key) => key.startsWith("early:")), "the first session ends");
+  await until(() => ended.filter((key) => key.startsWith("early:")).length > 150, "the first sessions end");
   await server.restart();
   let number = 1;
   await until(async () => {

@@ -161,7 +161,7 @@ TEST_F(Digests, TheFirstReplyStandsWhenAWriteHasPassedTheRead) {
     ASSERT_THAT(joins, SizeIs(1));
     EXPECT_EQ((*client_)("DEL " + key_), "");
     EXPECT_THAT(sent_to(node, BusKind::merge), SizeIs(1));
-    ++core().cells[shard_of(key_slot(key_))].merges;  // as when another key of the shard is purged
+    ++core().cells[shard_of(key_slot(key_))].merges;  // as when another key of the shard is repaired
     answer(node, ReadReply{joins[0].op(), BusStatus::done, 0, change_of(key_, cell_)});
     const std::vector<Sent> repairs = sent_to(node, BusKind::merge);
     ASSERT_THAT(repairs, SizeIs(1));
