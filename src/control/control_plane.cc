@@ -239,7 +239,8 @@ void ControlPlane::on_tick() {
     const bool is_switching = cluster_.topology()->ring->state().pauses_commands();
     Membership::Now deadline_now = state_.cluster_now();
     deadline_now.wall_ms = state_.clock.deadline_time_us() / 1000;
-    busy_watch_.on_tick(deadline_now, step_down_.is_relaying() || is_switching);
+    if (step_down_.is_relaying()) cluster_.loops.note_waiting_forwards();
+    busy_watch_.on_tick(deadline_now, is_switching);
     refresh_facts();
     const int64_t ms = state_.now_ms();
     state_.links.keep(state_.membership);

@@ -45,9 +45,10 @@ void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
     const bool has_long_transfer = follow_long_transfer(now);
     const bool is_busy = (cluster_.loops.take_backlog() || is_stuck || is_slow || has_long_transfer) &&
                          !is_about_to_be_replaced(cluster_);
-    const bool has_lock_wait = cluster_.loops.take_lock_wait() && !is_about_to_be_replaced(cluster_);
+    const bool has_waiting_forwards =
+        cluster_.loops.take_waiting_forwards() && !is_about_to_be_replaced(cluster_);
     const bool is_any_busy = is_busy || now.monotonic_ms < peer_busy_until_ms_;
-    if (!is_any_busy && !has_lock_wait && now.monotonic_ms >= peer_lock_wait_until_ms_) return;
+    if (!is_any_busy && !has_waiting_forwards && now.monotonic_ms >= peer_forwards_until_ms_) return;
     next_extension_ms_ = now.monotonic_ms + kExtendEveryMs;
     if (now.monotonic_ms >= extended_until_ms_) first_extension_ms_ = now.monotonic_ms;
     const bool is_early = now.monotonic_ms - first_extension_ms_ < kFirstExtensionMs;
@@ -55,7 +56,7 @@ void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
     if (is_any_busy) cluster_.extensions.extend(DeadlineExtensions::kAnyPeer, extended_until_ms_);
     cluster_.extensions.extend(cluster_.self, extended_until_ms_);
     const State busy = has_long_transfer ? State::long_transfer : State::busy;
-    const State state = is_busy ? busy : has_lock_wait ? State::lock_wait : State::waiting;
+    const State state = is_busy ? busy : has_waiting_forwards ? State::forwards_wait : State::waiting;
     const std::shared_ptr<const Topology> topology = cluster_.topology();
     for (const Peer& peer : topology->peers)
         if (peer.liveness == Liveness::alive && !is_about_to_be_replaced(peer, *topology, cluster_))
@@ -103,7 +104,7 @@ void BusyWatch::on_message(NodeId from, std::string_view payload, Membership::No
     cluster_.extensions.note_promise(from, promise);
     if (promise.has_long_transfer) cluster_.extensions.note_long_transfer(now.monotonic_ms);
     if (state == State::waiting) return;
-    (state == State::lock_wait ? peer_lock_wait_until_ms_ : peer_busy_until_ms_) =
+    (state == State::forwards_wait ? peer_forwards_until_ms_ : peer_busy_until_ms_) =
         now.monotonic_ms + kPeerBusyMs;
 }
 

@@ -2,8 +2,9 @@
 // (docs/internals/busy-nodes.md). The control thread of a frozen or unreachable node says nothing, so
 // requests to such a node time out as usual.
 //
-// While commands only wait for the locks of transactions, just the deadlines of forwarded commands are
-// extended. A lock's holder may depend on a quorum read or write that can end only by timing out.
+// While commands only wait for the locks of transactions, or are relayed by a node that stops, just the
+// deadlines of forwarded commands are extended. A lock's holder may depend on a quorum read or write that can
+// end only by timing out, and a relayed command on the timeout after which a node releases its backing.
 //
 // Message: the sender's State as u8, then its DeadlineExtensions::Promise as two i64.
 //
@@ -34,8 +35,8 @@ class BusyWatch {
     std::vector<Outgoing> take_outgoing() { return std::exchange(outgoing_, {}); }
 
   private:
-    /// Bus version 9 takes `long_transfer` for `busy`, and versions 9 and 10 take `lock_wait` for it.
-    enum class State : uint8_t { waiting = 0, busy = 1, long_transfer = 2, lock_wait = 3 };
+    /// Bus version 9 takes `long_transfer` for `busy`, and versions 9 and 10 take `forwards_wait` for it.
+    enum class State : uint8_t { waiting = 0, busy = 1, long_transfer = 2, forwards_wait = 3 };
     /// An unbroken run of extensions.
     struct Extension {
         int64_t since_ms = 0;  // deadline time
@@ -48,7 +49,7 @@ class BusyWatch {
     ClusterCore& cluster_;
     const ClockSync& clocks_;
     int64_t peer_busy_until_ms_ = 0, next_extension_ms_ = 0;  // monotonic
-    int64_t peer_lock_wait_until_ms_ = 0;                     // monotonic
+    int64_t peer_forwards_until_ms_ = 0;                      // monotonic
     int64_t first_extension_ms_ = 0, extended_until_ms_ = 0;  // monotonic; of the present run, for any peer
     Extension long_transfer_;                                 // this node's own
     std::map<NodeId, Extension> extensions_;

@@ -44,10 +44,10 @@ class LoopActivity {
     /// True if a loop has done so since the last call.
     bool take_backlog() { return has_backlog_.exchange(false, std::memory_order_relaxed); }
 
-    /// A loop reports that commands have waited long for the locks of transactions.
-    void note_lock_wait() { has_lock_wait_.store(true, std::memory_order_relaxed); }
+    /// Reports that forwarded commands wait long for other nodes: for a transaction's lock, or to be relayed.
+    void note_waiting_forwards() { has_waiting_forwards_.store(true, std::memory_order_relaxed); }
     /// True if a loop has done so since the last call.
-    bool take_lock_wait() { return has_lock_wait_.exchange(false, std::memory_order_relaxed); }
+    bool take_waiting_forwards() { return has_waiting_forwards_.exchange(false, std::memory_order_relaxed); }
 
     /// A loop reports that a large frame or entry has moved on. It has been on its way for `own_ms`, and
     /// together with those before it for `run_ms`. A slow run counts as a backlog.
@@ -62,7 +62,7 @@ class LoopActivity {
         unsigned looks_unchanged = 0;
     };
 
-    std::atomic<bool> has_backlog_{false}, has_lock_wait_{false}, has_long_transfer_{false};
+    std::atomic<bool> has_backlog_{false}, has_waiting_forwards_{false}, has_long_transfer_{false};
     std::mutex mutex_;
     std::vector<Loop> loops_;
 };

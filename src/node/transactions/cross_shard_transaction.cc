@@ -112,7 +112,7 @@ void CrossShardTransaction::on_timer() {
     if (phase_ == Phase::starting || (phase_ == Phase::blocked && is_due())) client_.handle->wake();
     // The node that has forwarded the command must wait for it, and not time out.
     if (client_.cluster.request.deadline_ms != 0 && port_->now_ms() - began_ms_ > kSlowMs)
-        parts_.peers.cluster.loops.note_lock_wait();
+        parts_.peers.cluster.loops.note_waiting_forwards();
 }
 
 // ---- an attempt

@@ -36,7 +36,7 @@ void TransactionLayer::on_timer() {
     // Forwarded commands must wait for a lock, and not time out. Steps give up in time by themselves.
     constexpr int64_t kLongWaitMs = 500;
     if (executor_.peers.paused.longest_wait_ms(PauseReason::key_lock, kMaxLockWaitMs) > kLongWaitMs)
-        executor_.peers.cluster.loops.note_lock_wait();
+        executor_.peers.cluster.loops.note_waiting_forwards();
 }
 
 void TransactionLayer::stop() {
