@@ -312,9 +312,11 @@ struct ScriptMessage {
 
 /// The keyspace events that the sender publishes to its clients (node/peers/event_relay.h).
 struct EventsMessage {
-    uint64_t kinds = 0;  // Notifier::kinds(); 0 ends the subscription
+    uint32_t kinds = 0;    // Notifier::kinds(); 0 ends the subscription
+    uint32_t choices = 0;  // Notifier::choices(); 0 before bus_since::kEventChoices
     static constexpr BusKind kKind = BusKind::events;
-    auto fields() { return std::tie(kinds); }
+    auto fields() { return std::tie(kinds, choices); }
+    friend bool operator==(const EventsMessage&, const EventsMessage&) = default;
 };
 
 /// A message of one consensus group, between the first I/O threads of two nodes.

@@ -235,6 +235,7 @@ void Coordinator::on_link_down(BusLink& socket) {
     const LinkNumber number = link->number;
     const NodeId peer = link->peer;
     if (!socket.dialled()) peers_.sources.on_link_down(*link);
+    peers_.events.on_link_down(peer);
     peers_.invalidations.on_link_down(peer);
     peers_.subscribers.on_link_down(*link);
     peers_.scripts.on_link_down(number);

@@ -66,6 +66,7 @@ enum : uint16_t {
     kUses = 11,               // used: a replica has served a read of a key that may be evicted
     kOrigins = 11,            // origins, expiry atoms, exact scores, names in lists, folds, blind logs
     kDeadlineTime = 11,       // deadlines and promises in deadline time
+    kEventChoices = 11,       // events: the count of choices
     kProvisional = 11,        // provisional rings
 };
 }  // namespace bus_since

@@ -26,28 +26,29 @@ bool EventRelay::may_have_receiver(const PeerLink& link, std::string_view channe
 }
 
 void EventRelay::subscribe(PeerLink& link) {
-    if (link.version() >= bus_since::kEvents)
-        append_message(links_.frame_of(link), EventsMessage{sent_kinds_});
+    if (link.version() < bus_since::kEvents) return;
+    const uint32_t choices = link.version() >= bus_since::kEventChoices ? sent_.choices : 0;
+    append_message(links_.frame_of(link), EventsMessage{sent_.kinds, choices});
 }
 
 void EventRelay::subscribe_everywhere() {
-    sent_kinds_ = wanted_kinds();
+    sent_ = wanted();
     for (const auto& [peer, link] : links_.all_dialled()) subscribe(*link);
 }
 
 void EventRelay::on_link_up(PeerLink& link) {
-    if (sent_kinds_ != 0) subscribe(link);
+    if (sent_.kinds != 0) subscribe(link);
 }
 
 void EventRelay::on_timer() {
     if (clock_.now_ms() - renewed_ms_ < kRenewEventsMs) return;
     renewed_ms_ = clock_.now_ms();
-    if (sent_kinds_ != 0) subscribe_everywhere();
+    if (sent_.kinds != 0) subscribe_everywhere();
     if (notifier_.has_subscriptions()) notifier_.end_subscriptions_before(renewed_ms_ - kEventsLapseMs);
 }
 
 void EventRelay::on_subscription(NodeId peer, const EventsMessage& message) {
-    notifier_.subscribe(peer, {message.kinds, clock_.now_ms()});
+    notifier_.subscribe(peer, {message.kinds, message.choices, clock_.now_ms()});
 }
 
 void EventRelay::relay(std::span<const KeyEvent> events) {

@@ -24,17 +24,22 @@ class EventRelay {
 
     /// Sends a changed subscription at once, ahead of the commands that this thread forwards later.
     void before_frames() {
-        if (__builtin_expect(wanted_kinds() != sent_kinds_, 0)) subscribe_everywhere();
+        if (__builtin_expect(wanted() != sent_, 0)) subscribe_everywhere();
     }
     /// Renews this node's subscription, and ends those of silent peers. Only one worker of the node calls it.
     void on_timer();
     void on_link_up(PeerLink& link);
+    void on_link_down(NodeId peer) { notifier_.forget_choices_of(peer); }
     void on_subscription(NodeId peer, const EventsMessage& message);
 
     void relay(std::span<const KeyEvent> events);
 
   private:
-    uint64_t wanted_kinds() const { return notifier_.kinds() != 0 && wants_events() ? notifier_.kinds() : 0; }
+    EventsMessage wanted() const {
+        const uint32_t choices = notifier_.choices();  // first, so that it is never newer than the kinds
+        const uint64_t kinds = notifier_.kinds();
+        return {kinds != 0 && wants_events() ? static_cast<uint32_t>(kinds) : 0, choices};
+    }
     bool wants_events() const;
     bool may_have_receiver(const PeerLink& link, std::string_view channel) const;
     void subscribe_everywhere();
@@ -44,7 +49,7 @@ class EventRelay {
     const ChannelTable& channels_;
     PeerLinks& links_;
     const LoopClock& clock_;
-    uint64_t sent_kinds_ = 0;
+    EventsMessage sent_;
     int64_t renewed_ms_ = 0;
 };
 

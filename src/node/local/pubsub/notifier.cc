@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-constexpr std::string_view kEventLetters = "KEg$lshzxetdmnSTIVoc";  // peers exchange these as bits
+constexpr std::string_view kEventLetters = "KEg$lshzxetdmnSTIVoc";  // peers exchange these as 32 bits
 constexpr std::string_view kUsualEvents = "g$lshzxetd";             // `A`
 
 uint64_t kind_bit(char letter) {
@@ -68,7 +68,8 @@ void Notifier::choose(std::string_view letters) {
     const bool goes_somewhere = (kinds & channel_bits()) != 0;
     const bool names_events = (kinds & ~channel_bits()) != 0;
     const std::lock_guard guard(mutex_);
-    kinds_.store(goes_somewhere && names_events ? kinds : 0);
+    if (!goes_somewhere || !names_events) kinds = 0;
+    if (kinds_.exchange(kinds) != kinds) ++choices_;
     update_interests();
 }
 
@@ -87,11 +88,19 @@ void Notifier::update_interests() {
 
 void Notifier::subscribe(NodeId peer, const Subscription& subscription) {
     const std::lock_guard guard(mutex_);
+    uint32_t& latest = peer_choices_[peer];
+    if (subscription.choices < latest) return;
+    latest = subscription.choices;
     if (subscription.kinds == 0)
         subscriptions_.erase(peer);
     else
         subscriptions_[peer] = subscription;
     update_interests();
+}
+
+void Notifier::forget_choices_of(NodeId peer) {
+    const std::lock_guard guard(mutex_);
+    peer_choices_.erase(peer);
 }
 
 void Notifier::end_subscriptions_before(int64_t renewed_ms) {

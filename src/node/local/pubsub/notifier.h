@@ -48,6 +48,8 @@ class Notifier {
     // ---- for other nodes (node/peers/event_relay.h)
     /// The chosen letters as bits; 0 if they publish nothing.
     uint64_t kinds() const { return kinds_.load(std::memory_order_relaxed); }
+    /// How often kinds() has changed.
+    uint32_t choices() const { return choices_.load(); }
     /// True if this node or a peer wants other events than those of expiry and eviction.
     bool reports_commands() const { return reports_commands_.load(std::memory_order_relaxed); }
     using Send = std::function<void(std::string_view channel, std::string_view message)>;
@@ -56,10 +58,14 @@ class Notifier {
 
     struct Subscription {
         uint64_t kinds = 0;
+        uint32_t choices = 0;
         int64_t renewed_ms = 0;
     };
-    /// Replaces the peer's subscription. From now on commands record those events too.
+    /// Replaces the peer's subscription, unless that is newer: each of its threads sends on its own link.
+    /// From now on commands record those events too.
     void subscribe(NodeId peer, const Subscription& subscription);
+    /// Call it when the peer may restart, and then count from 0.
+    void forget_choices_of(NodeId peer);
     void end_subscriptions_before(int64_t renewed_ms);
     bool has_subscriptions() const { return has_subscriptions_.load(std::memory_order_relaxed); }
     std::map<NodeId, Subscription> subscriptions() const;
@@ -71,9 +77,11 @@ class Notifier {
     TrackingTable& tracking_;
     std::atomic<unsigned>& interests_;
     std::atomic<uint64_t> kinds_{0};  // a bit for each letter
+    std::atomic<uint32_t> choices_{0};
     std::atomic<bool> has_subscriptions_{false}, reports_commands_{false};
-    mutable std::mutex mutex_;  // guards subscriptions_, and changes to interests_
+    mutable std::mutex mutex_;  // guards the two maps, and changes to interests_
     std::map<NodeId, Subscription> subscriptions_;
+    std::map<NodeId, uint32_t> peer_choices_;  // of the latest subscription, even if it has ended
 };
 
 }  // namespace torc

@@ -29,6 +29,25 @@ TEST_F(Notifications, AnEventLeavesWhenTheLogHasWhatItTells) {
     EXPECT_EQ(listener.take(), event_message("__key*", "__keyevent@0__:set", "k"));
 }
 
+TEST_F(Notifications, APeersOlderSubscriptionFromAnotherLinkIsIgnored) {
+    start({});
+    Notifier& notifier = node->core().notifier;
+    const auto kinds_after = [&](uint64_t kinds, uint32_t choices) {
+        notifier.subscribe(7, {.kinds = kinds, .choices = choices});
+        return notifier.has_subscriptions() ? notifier.subscriptions().at(7).kinds : 0;
+    };
+    EXPECT_EQ(kinds_after(6, 2), 6U);
+    EXPECT_EQ(kinds_after(0, 1), 6U);
+    EXPECT_EQ(kinds_after(0, 3), 0U);
+    EXPECT_EQ(kinds_after(6, 2), 0U);
+    notifier.forget_choices_of(7);
+    EXPECT_EQ(kinds_after(5, 1), 5U);
+
+    const uint32_t before = notifier.choices();
+    ASSERT_EQ(connect()("CONFIG SET notify-keyspace-events Eg"), "+OK\r\n");
+    EXPECT_EQ(notifier.choices(), before + 1);
+}
+
 TEST_F(Notifications, AKeyThatExpiresByItselfIsTold) {
     start({"--notify-keyspace-events", "Kx"});
     Connection& listener = connect();
