@@ -102,6 +102,27 @@ TEST_F(ProvisionalRing, CommandsThatWaitForAHandoverGoOnWhenItEnds) {
     EXPECT_EQ(*paused, "+OK\r\n");
 }
 
+TEST_F(ProvisionalRing, NodesWithDifferentRingsDoNotExchangeAWriteWithoutEnd) {
+    form(3);
+    const auto forwards = [this] {
+        uint64_t sum = 0;
+        for (const unsigned machine : {0, 1, 2}) sum += core(machine).counters.forwards_sent;
+        return sum;
+    };
+    uint64_t most = 0;
+    for (unsigned round = 0; round < 12; ++round) {
+        send(round / 2 % 3, 1, round % 2 == 0 ? "TORC.RING COORDINATORS ALL" : "TORC.RING COORDINATORS ONE");
+        for (unsigned n = 0; n < 1000; ++n) {
+            const uint64_t before = forwards();
+            const Reply reply = send(n % 3, 1, "INCR k" + std::to_string(n % 20));
+            for (int ms = 0; ms < 3000 && reply->empty(); ++ms) cluster_.run_for(kMs);
+            ASSERT_THAT(*reply, testing::StartsWith(":"));
+            most = std::max(most, forwards() - before);
+        }
+    }
+    EXPECT_LT(most, 15U);
+}
+
 TEST_F(ProvisionalRing, ANodeOfAnOlderReleaseNeverSeesIt) {
     form(1);
     cluster_.net.bus_version = bus_since::kProvisional - 1;

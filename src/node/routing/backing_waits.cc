@@ -41,8 +41,15 @@ Routed BackingWaits::hold(const RouteInput& in, std::function<bool()> can_go_on)
 }
 
 /// A coordinator whose requests have stopped may be dead or frozen, and would leave the write in doubt.
-bool BackingWaits::should_pass_on(const ShardPlan& plan, ShardId shard) const {
+bool BackingWaits::should_pass_on(const ClientCore& client, const ShardPlan& plan, ShardId shard) const {
     const Replica& coordinator = plan.replicas[static_cast<size_t>(plan.best)];
+    // Two nodes with different rings may each take the other for the coordinator. Without a pause, they would
+    // exchange the write thousands of times, and each hop needs an executor.
+    constexpr int64_t kPauseBeforeReturnMs = 20;
+    const RequestOptions& request = client.cluster.request;
+    if (request.relayed && request.source.origin == coordinator.id &&
+        peers_.paused.waited_ms(client, PauseReason::backing) < kPauseBeforeReturnMs)
+        return false;
     return !plan.self_owns() || !coordinator.local ||
            peers_.cluster.promises.is_renewing(coordinator.id, shard, peers_.clock.now_ms());
 }

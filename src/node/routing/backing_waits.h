@@ -22,7 +22,7 @@ class BackingWaits {
     /// Returns Routed::wait or Routed::refused.
     Routed hold(const RouteInput& in, std::function<bool()> can_go_on);
     /// True if a write had better go to the coordinator of this node's plan than wait here.
-    bool should_pass_on(const ShardPlan& plan, ShardId shard) const;
+    bool should_pass_on(const ClientCore& client, const ShardPlan& plan, ShardId shard) const;
 
     /// The shards that a walk without a list of shards covers on this node (shown_owner()).
     const ShardSet& shown_shards();

@@ -323,7 +323,8 @@ Routed KeyRouter::catch_up_for_walk(const RouteInput& in, const ShardSet& assign
 
 bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan, ShardId shard) const {
     if (plan.best < 0 || plan.best == plan.self) return false;
-    if (plan.self_stepped_down() || (needs_backing(client, true) && waits_.should_pass_on(plan, shard)))
+    if (plan.self_stepped_down() ||
+        (needs_backing(client, true) && waits_.should_pass_on(client, plan, shard)))
         return true;
     // Otherwise a relayed command is relayed again only if it has met a fault of this node's disk.
     if (client.cluster.request.relayed)
