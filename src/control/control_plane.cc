@@ -235,12 +235,10 @@ void ControlPlane::on_tick() {
     send_script_kills();
     take_over_.on_tick(state_.now_ms());
     step_down_.on_tick(state_.now_ms());
-    // A command that was forwarded here as a switch of levels began waits for the end of that switch.
-    const bool is_switching = cluster_.topology()->ring->state().pauses_commands();
     Membership::Now deadline_now = state_.cluster_now();
     deadline_now.wall_ms = state_.clock.deadline_time_us() / 1000;
     if (step_down_.is_relaying()) cluster_.loops.note_waiting_forwards();
-    busy_watch_.on_tick(deadline_now, is_switching);
+    busy_watch_.on_tick(deadline_now);
     refresh_facts();
     const int64_t ms = state_.now_ms();
     state_.links.keep(state_.membership);

@@ -39,11 +39,13 @@ bool is_about_to_be_replaced(const Peer& peer, const Topology& topology, const C
 
 }  // namespace
 
-void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
+void BusyWatch::on_tick(Membership::Now now) {
     const bool is_stuck = cluster_.loops.look() >= kBusyAfterTicks;
     if (now.monotonic_ms < next_extension_ms_) return;
     const bool has_long_transfer = follow_long_transfer(now);
-    const bool is_busy = (cluster_.loops.take_backlog() || is_stuck || is_slow || has_long_transfer) &&
+    // A command that was forwarded here as a switch of levels began waits for the end of that switch.
+    const bool is_switching = cluster_.topology()->ring->state().pauses_commands();
+    const bool is_busy = (cluster_.loops.take_backlog() || is_stuck || is_switching || has_long_transfer) &&
                          !is_about_to_be_replaced(cluster_);
     const bool has_waiting_forwards =
         cluster_.loops.take_waiting_forwards() && !is_about_to_be_replaced(cluster_);

@@ -28,8 +28,7 @@ class BusyWatch {
     BusyWatch(ClusterCore& cluster, const ClockSync& clocks) : cluster_(cluster), clocks_(clocks) {}
 
     /// Every 25 ms, with the deadline time as the wall clock.
-    /// `is_slow`: this node delays commands for another reason than a busy thread.
-    void on_tick(Membership::Now now, bool is_slow);
+    void on_tick(Membership::Now now);
     /// A malformed message is ignored.
     void on_message(NodeId from, std::string_view payload, Membership::Now now);
     std::vector<Outgoing> take_outgoing() { return std::exchange(outgoing_, {}); }

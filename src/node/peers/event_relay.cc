@@ -48,7 +48,7 @@ void EventRelay::on_timer() {
 }
 
 void EventRelay::on_subscription(NodeId peer, const EventsMessage& message) {
-    notifier_.subscribe(peer, {message.kinds, message.choices, clock_.now_ms()});
+    notifier_.subscribe(peer, message.choices, {message.kinds, clock_.now_ms()});
 }
 
 void EventRelay::relay(std::span<const KeyEvent> events) {

@@ -44,7 +44,7 @@ Routed BackingWaits::hold(const RouteInput& in, std::function<bool()> can_go_on)
 bool BackingWaits::should_pass_on(const ClientCore& client, const ShardPlan& plan, ShardId shard) const {
     const Replica& coordinator = plan.replicas[static_cast<size_t>(plan.best)];
     // Two nodes with different rings may each take the other for the coordinator. Without a pause, they would
-    // exchange the write thousands of times, and each hop needs an executor.
+    // exchange the write hundreds of times, and each hop needs an executor.
     constexpr int64_t kPauseBeforeReturnMs = 20;
     const RequestOptions& request = client.cluster.request;
     if (request.relayed && request.source.origin == coordinator.id &&

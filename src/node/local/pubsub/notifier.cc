@@ -86,11 +86,11 @@ void Notifier::update_interests() {
     interests_.fetch_and(wanted | ~(KeyNews::kEvents | KeyNews::kMisses | KeyNews::kFields));
 }
 
-void Notifier::subscribe(NodeId peer, const Subscription& subscription) {
+void Notifier::subscribe(NodeId peer, uint32_t choices, const Subscription& subscription) {
     const std::lock_guard guard(mutex_);
     uint32_t& latest = peer_choices_[peer];
-    if (subscription.choices < latest) return;
-    latest = subscription.choices;
+    if (choices < latest) return;
+    latest = choices;
     if (subscription.kinds == 0)
         subscriptions_.erase(peer);
     else

@@ -58,13 +58,13 @@ class Notifier {
 
     struct Subscription {
         uint64_t kinds = 0;
-        uint32_t choices = 0;
         int64_t renewed_ms = 0;
     };
-    /// Replaces the peer's subscription, unless that is newer: each of its threads sends on its own link.
-    /// From now on commands record those events too.
-    void subscribe(NodeId peer, const Subscription& subscription);
-    /// Call it when the peer may restart, and then count from 0.
+    /// Replaces the peer's subscription. From now on commands record those events too. `choices` is the
+    /// peer's choices(). Its threads send on their own links, so a lower count than before may arrive, and is
+    /// ignored.
+    void subscribe(NodeId peer, uint32_t choices, const Subscription& subscription);
+    /// Call it when a link of the peer closes: after a restart, the peer counts from 0 again.
     void forget_choices_of(NodeId peer);
     void end_subscriptions_before(int64_t renewed_ms);
     bool has_subscriptions() const { return has_subscriptions_.load(std::memory_order_relaxed); }

@@ -33,7 +33,7 @@ TEST_F(Notifications, APeersOlderSubscriptionFromAnotherLinkIsIgnored) {
     start({});
     Notifier& notifier = node->core().notifier;
     const auto kinds_after = [&](uint64_t kinds, uint32_t choices) {
-        notifier.subscribe(7, {.kinds = kinds, .choices = choices});
+        notifier.subscribe(7, choices, {.kinds = kinds});
         return notifier.has_subscriptions() ? notifier.subscriptions().at(7).kinds : 0;
     };
     EXPECT_EQ(kinds_after(6, 2), 6U);
