@@ -231,6 +231,19 @@ TEST_F(EventsOfAShardedRing, SubscribersOnAllLiveNodesShareTheEventsOnlyUntilThe
     EXPECT_EQ(take_messages(client), 4 * kKeys);
 }
 
+TEST_F(EventsOfAShardedRing, AClusterClientThatSubscribedDuringAnOutageHearsEachEventOnce) {
+    cluster_.crash(4);
+    cluster_.run_for(5 * kS);
+    ask(2, "CLUSTER SLOTS");
+    std::vector<Connection> client;
+    for (unsigned machine = 0; machine < 4; ++machine)
+        ask(client.emplace_back(connect(machine)), {subscribe_});
+    ASSERT_TRUE(cluster_.start(4));
+    cluster_.run_for(15 * kS);
+    write_keys();
+    EXPECT_EQ(take_messages(client), kKeys);
+}
+
 TEST_F(EventsOfAShardedRing, TheScopeNodeKeepsEventsOnTheirNode) {
     on_each_node("CONFIG SET cluster-keyspace-scope node");
     cluster_.run_for(300 * kMs);

@@ -66,7 +66,7 @@ void ChannelTable::listen(ClientState& client, ChannelKind kind, std::string_vie
     if (found == channels.end()) found = channels.emplace(std::string(name), std::vector<Listener>{}).first;
     found->second.push_back({&client, std::move(inbox)});
     listeners_.fetch_add(1, std::memory_order_relaxed);
-    if (!is_one_redis()) mark_if_on(cluster_.owners, kind, name);
+    if (!is_one_redis()) mark_new_subscription(kind, name);
 }
 
 void ChannelTable::leave(ClientState& client, ChannelKind kind, std::string_view name) {
@@ -209,7 +209,7 @@ void ChannelTable::apply_remote(NodeId peer, const SubscribersMessage& message) 
     const std::unique_lock guard(mutex_);
     if (is_one_redis()) return;
     for (const SubscribersMessage::Entry& entry : message.entries)
-        if (entry.added > 0) mark_if_on(cluster_.owners, static_cast<ChannelKind>(entry.kind), entry.name);
+        if (entry.added > 0) mark_new_subscription(static_cast<ChannelKind>(entry.kind), entry.name);
 }
 
 bool ChannelTable::is_subscribed_on(std::span<const NodeId> peers, ChannelKind kind,
@@ -224,6 +224,11 @@ void ChannelTable::mark_if_on(std::span<const NodeId> peers, ChannelKind kind, s
     if (found == table(kind).end() || !is_subscribed_on(peers, kind, name)) return;
     for (Listener& listener : found->second | std::views::reverse)
         if (std::exchange(listener.is_on_every_node, true)) break;
+}
+
+/// A cluster client can subscribe only on the nodes that are up, and may never add the others.
+void ChannelTable::mark_new_subscription(ChannelKind kind, std::string_view name) {
+    mark_if_on(has_cluster_clients() ? cluster_.live_owners : cluster_.owners, kind, name);
 }
 
 void ChannelTable::mark_listeners_on(std::span<const NodeId> peers) {

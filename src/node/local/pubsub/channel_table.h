@@ -96,6 +96,7 @@ class ChannelTable final : public Channels {
     bool is_subscribed_on(std::span<const NodeId> peers, ChannelKind kind, std::string_view name) const;
     bool is_heard_elsewhere(NodeId source, ChannelKind kind, std::string_view name) const;
     void mark_if_on(std::span<const NodeId> peers, ChannelKind kind, std::string_view name);
+    void mark_new_subscription(ChannelKind kind, std::string_view name);
     void mark_listeners_on(std::span<const NodeId> peers);
     void clear_marks();
 
