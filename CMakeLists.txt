@@ -1,9 +1,13 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(torc VERSION 0.5.0 LANGUAGES CXX)
+include(cmake/require_gcc.cmake)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# Torc has no modules, and the search for them would turn unity builds off.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
+set(CMAKE_COMPILE_WARNING_AS_ERROR ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 option(TORC_CRASH_POINTS "Compile the named crash points in (tests only)" OFF)
@@ -22,7 +26,7 @@ if(TORC_SANITIZE)
   set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1 -DNDEBUG")
 endif()
 
-add_compile_options(-Wall -Wextra -Werror -fno-omit-frame-pointer)
+add_compile_options(-Wall -Wextra -fno-omit-frame-pointer)
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # Nodes of both architectures must compute alike. On ARM64 `char` would be unsigned, and a * b + c be rounded only once.
   add_compile_options(-fsigned-char -ffp-contract=off)
@@ -32,22 +36,19 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-fpch-preprocess)
   # Most compilations need this many kilobytes anyway, so collecting garbage earlier only costs time.
   add_compile_options(--param=ggc-min-heapsize=600000)
-  # g++ 12 sees overruns in correct std::string code when it optimizes (GCC bug 105329 and its kin); clang and the address
-  # sanitizer look after the real ones.
-  add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
+  # When g++ optimizes, it sees overruns in correct code, such as Boost's small_vector. The address sanitizer finds real ones.
+  add_compile_options(-Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     # g++ would copy and clear with `rep movs` and `rep stos`, which are slow to start. The C library uses vectors.
     add_compile_options(-mstringop-strategy=libcall)
   endif()
-  # Distributions build with -flto, under which g++ 12 reorders a store and the copy of its struct
+  # Distributions build with -flto, under which g++ has reordered a store and the copy of its struct
   # (docs/internals/performance.md).
   string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
   if(TORC_PROFILE OR CMAKE_INTERPROCEDURAL_OPTIMIZATION OR "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-flto")
     add_compile_options(-fno-strict-aliasing)
   endif()
 else()
-  # g++ 12's own std::stable_sort uses what C++20 has removed.
-  add_compile_options(-Wno-deprecated-declarations)
   # ccache can reuse what was compiled with a precompiled header only if that holds no time.
   add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
 endif()
@@ -84,10 +85,8 @@ if(TORC_CRASH_POINTS)
   add_compile_definitions(TORC_CRASH_POINTS)
 endif()
 find_program(TORC_MOLD mold)
-if(TORC_MOLD AND CMAKE_CROSSCOMPILING)
-  add_link_options(-B/usr/libexec/mold)  # with -fuse-ld, a cross compiler would look for a mold with its own prefix
-elseif(TORC_MOLD)
-  add_link_options(-fuse-ld=mold)
+if(TORC_MOLD)
+  set(CMAKE_LINKER_TYPE MOLD)
 endif()
 
 find_package(Threads REQUIRED)
@@ -253,7 +252,7 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/bench/CMakeLists.txt)
 endif()
 
 enable_testing()
-if(NOT TORC_SANITIZE)
+if(NOT TORC_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(packaging)
 endif()
 if(TORC_TESTS)

@@ -1,6 +1,20 @@
 # What `cmake --install` and the Debian package (scripts/package) put where.
 include(GNUInstallDirs)
 install(TARGETS torc-server torc)
+
+# The programs need GCC 16's runtime libraries, which Debian 12 lacks, so they come with private copies. Linking them
+# statically would put two runtimes into one process, because libspdlog and jemalloc load the shared ones.
+foreach(library libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=${library} OUTPUT_VARIABLE original
+    OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${CMAKE_CURRENT_BINARY_DIR}/${library} ${original}
+    COMMAND_ERROR_IS_FATAL ANY)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${library} DESTINATION lib/torc)
+endforeach()
+# The loader can't expand $ORIGIN without /proc.
+set_target_properties(torc-server torc PROPERTIES BUILD_WITH_INSTALL_RPATH ON
+  INSTALL_RPATH "$ORIGIN/../lib/torc;/usr/lib/torc")
+
 install(FILES ${CMAKE_SOURCE_DIR}/conf/cluster.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/torc)
 
 # The sample configuration, with what differs for a service filled in.

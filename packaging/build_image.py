@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Builds the last stage of conf/Containerfile without a container engine, as STEM.oci.tar and STEM.docker.tar.
+"""Builds conf/Containerfile without a container engine, as STEM.oci.tar and STEM.docker.tar.
 
 mmdebstrap makes the base, RUN runs in a chroot, and umoci packs the result as one layer. The given Debian package
-stands for the build stage. Only the forms that the Containerfile uses are understood, and any other is an error.
+stands for build/package. Only the forms that the Containerfile uses are understood, and any other is an error.
 """
 import argparse
 import json
@@ -18,7 +18,7 @@ SOURCE = Path(__file__).resolve().parent.parent
 SUITES = {"debian:12-slim": "bookworm"}
 BASE_LIFETIME_S = 24 * 3600  # an older base may lack security updates
 PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-PACKAGE_MOUNT = "--mount=type=bind,from=build,source=/src/build/package,target=/package"
+PACKAGE_MOUNT = "--mount=type=bind,source=build/package,target=/package"
 WORD_SETTINGS = {"USER": "user", "WORKDIR": "workingdir", "VOLUME": "volume"}
 SLIM = [f"path-exclude=/usr/share/{folder}/*" for folder in ("doc", "info", "locale", "man")]
 SLIM.append("path-include=/usr/share/doc/*/copyright")
@@ -35,10 +35,10 @@ def run(*command: str | Path, cwd: Path | None = None) -> None:
     subprocess.run(command, check=True, cwd=cwd)
 
 
-def last_stage(text: str) -> list[list[str]]:
-    """Returns pairs of an instruction and its argument, from the last FROM on."""
+def instructions(text: str) -> list[list[str]]:
+    """Returns pairs of an instruction and its argument."""
     text = re.sub(r"(?m)^\s*#.*\n", "", text).replace("\\\n", "")
-    return [line.split(maxsplit=1) for line in text[text.rindex("\nFROM "):].splitlines() if line.strip()]
+    return [line.split(maxsplit=1) for line in text.splitlines() if line.strip()]
 
 
 def unpack_base(suite: str, root: Path) -> None:
@@ -66,7 +66,7 @@ def run_with_package(command: str, root: Path, package: Path) -> None:
 def build_root(root: Path, package: Path) -> list[str]:
     """Fills `root`, and returns the image's settings as options of `umoci config`."""
     settings: list[str] = []
-    for instruction, argument in last_stage((SOURCE / "conf/Containerfile").read_text(encoding="utf-8")):
+    for instruction, argument in instructions((SOURCE / "conf/Containerfile").read_text(encoding="utf-8")):
         if instruction == "FROM" and argument in SUITES:
             unpack_base(SUITES[argument], root)
         # RUN runs as root in /, so it must precede USER and WORKDIR.

@@ -127,15 +127,16 @@ def check_table(tests: list[Test]) -> None:
 
 @functools.cache
 def machine() -> str:
-    """A hash of the variables that steer tests, and of the wanted packages with all that these depend on."""
+    """A hash of the variables that steer tests, the toolchain, and the wanted packages with all that these need."""
     fields = "${Package}\t${Version}\t${Depends} ${Pre-Depends}\n"
     listing = subprocess.check_output(["dpkg-query", "--show", "--showformat", fields], text=True)
     installed = {row[0]: row for row in (line.split("\t") for line in listing.splitlines())}
     lines = [line for path in matching("scripts/packages*.txt") for line in Path(path).read_text().splitlines()]
-    used = reachable(installed.keys() & {*lines, "nodejs"},
+    used = reachable(installed.keys() & set(lines),
                      lambda package: installed.keys() & re.findall(r"[\w.+-]+", installed[package][2]))
     variables = {name: value for name, value in os.environ.items() if name.startswith(("TORC_", "GTEST_"))}
-    return digest([{package: installed[package][1] for package in used}, variables])
+    toolchain = [subprocess.check_output([program, "--version"], text=True) for program in ("g++", "cmake", "node")]
+    return digest([{package: installed[package][1] for package in used}, toolchain, variables])
 
 
 class Build:

@@ -122,7 +122,7 @@ def joined(files: list[str]) -> dict[str, list[str]]:
 
 def tidy(path: str, database: str, filters: list[str]) -> tuple[int, str]:
     done = subprocess.run(
-        ["clang-tidy-19", "-p", database, "--quiet", *filters, path], capture_output=True, text=True, check=False
+        ["clang-tidy-22", "-p", database, "--quiet", *filters, path], capture_output=True, text=True, check=False
     )
     return done.returncode, done.stdout
 

@@ -175,7 +175,7 @@ int random_number(lua_State* lua) {
 
 int seed_random(lua_State* lua) {
     const auto seed = static_cast<uint32_t>(luaL_checkinteger(lua, 1));
-    unsigned short(&random)[3] = state_of(lua).random;
+    unsigned short (&random)[3] = state_of(lua).random;
     random[0] = 0x330e;
     random[1] = static_cast<unsigned short>(seed);
     random[2] = static_cast<unsigned short>(seed >> 16);

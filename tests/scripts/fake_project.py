@@ -22,7 +22,7 @@ FILES = {
              "cacheVariables": {"TORC_SANITIZE": "address"}}],
         "buildPresets": [{"name": "release", "configurePreset": "release"},
             {"name": "asan", "configurePreset": "asan"}]}""",
-    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.25)
+    "CMakeLists.txt": """cmake_minimum_required(VERSION 4.4)
         project(fake NONE)
         enable_testing()
         include(cmake/torc_test.cmake)

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/bytes/coding.h"
-#include "base/bytes/copy_bytes.h"
 #include "base/bytes/varint.h"
 #include "base/check.h"
 
@@ -43,7 +42,7 @@ void Backlog::append(const Term& term, std::initializer_list<std::string_view> p
     Chunk& chunk = chunk_with_room(term, size);
     store_le(chunk.slot(chunk.count++), static_cast<uint32_t>(chunk.used));
     char* at = write_varint(chunk.data.get() + chunk.used, length);
-    for (const std::string_view part : parts) at = copy_bytes(part, at);
+    for (const std::string_view part : parts) at = std::ranges::copy(part, at).out;
     chunk.used += size;
     chunk.is_dated = false;
     end_offset_ += size;

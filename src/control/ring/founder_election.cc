@@ -34,8 +34,11 @@ void FounderElection::begin(uint64_t number, bool is_forced, int64_t now_ms, boo
 }
 
 bool FounderElection::on_tick(const Peers& peers, int64_t now_ms) {
-    if (attempt_ && now_ms >= attempt_->expires_ms.value_or(INT64_MAX)) attempt_.reset();
-    if (!attempt_ || attempt_->expires_ms) return false;
+    if (!attempt_) return false;
+    if (attempt_->expires_ms) {
+        if (now_ms >= *attempt_->expires_ms) attempt_.reset();
+        return false;
+    }
     const int64_t waited_ms = now_ms - attempt_->begun_ms;
     const bool skips_absent = attempt_->is_forced && waited_ms >= kForceAfterMs;
     std::set<NodeId> missing = peers.up;

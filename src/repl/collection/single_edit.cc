@@ -5,7 +5,6 @@
 #include <bit>
 #include <utility>
 
-#include "base/bytes/copy_bytes.h"
 #include "base/bytes/varint.h"
 #include "base/scratch.h"
 #include "repl/collection/collection_parts.h"
@@ -240,7 +239,7 @@ bool SingleEdit::edit_list() {
         add_place(drawn, std::exchange(left, drawn));
     }
     if (!right.empty()) {
-        fresh_end_ = copy_bytes(right, fresh_end_);
+        fresh_end_ = std::ranges::copy(right, fresh_end_).out;
         add_place(next.place, left);
     }
     dots_ = {between(0, cut), fresh(), dots.substr(next.at)};

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/bytes/copy_bytes.h"
 #include "types/stream/stream_names.h"
 
 namespace torc {
@@ -60,7 +59,7 @@ size_t EntryCoding::max_bytes(Words words) {
 char* EntryCoding::write_word(char* to, std::string_view word) const {
     if (is_compact_ && word.size() > 1)
         if (char* const end = entry_coding_cc::pack(write_varint(to, 2 * word.size() + 1), word)) return end;
-    return copy_bytes(word, write_varint(to, is_compact_ ? 2 * word.size() : word.size()));
+    return std::ranges::copy(word, write_varint(to, is_compact_ ? 2 * word.size() : word.size())).out;
 }
 
 char* EntryCoding::write(char* to, StreamId id, size_t set, Words words) const {

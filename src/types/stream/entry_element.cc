@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/bytes/coding.h"
-#include "base/bytes/copy_bytes.h"
 #include "base/bytes/varint.h"
 
 namespace torc {
@@ -26,7 +25,7 @@ size_t entry_element_bytes(std::span<const std::string_view> words) {
 
 Element write_entry_element(char* to, StreamId id, std::span<const std::string_view> words) {
     char* at = write_entry_name(to, id);
-    for (const std::string_view word : words) at = copy_bytes(word, write_varint(at, word.size()));
+    for (const std::string_view word : words) at = std::ranges::copy(word, write_varint(at, word.size())).out;
     return {{to, kEntryNameBytes}, {to + kEntryNameBytes, at}};
 }
 

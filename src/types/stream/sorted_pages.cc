@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/bytes/coding.h"
-#include "base/bytes/copy_bytes.h"
 #include "base/bytes/varint.h"
 #include "base/check.h"
 
@@ -80,7 +79,7 @@ size_t slot_bytes(std::string_view key, std::string_view value) {
 
 void write_slot(char* to, std::string_view key, std::string_view value) {
     to = write_varint(write_varint(to, key.size()), value.size());
-    copy_bytes(value, copy_bytes(key, to));
+    std::ranges::copy(value, std::ranges::copy(key, to).out);
 }
 
 void append_slot(std::string& to, std::string_view key, std::string_view value) {
@@ -106,8 +105,8 @@ void replace_value(PageSet& pages, PageNumber page, const Slot& slot, std::strin
     while (first < end && value[first] == slot.value[first]) ++first;
     while (first < end && value[end - 1] == slot.value[end - 1]) --end;
     if (first == end) return;
-    copy_bytes(value.substr(first, end - first),
-               pages.splice(page, slot.value_at() + first, end - first, end - first));
+    std::ranges::copy(value.substr(first, end - first),
+                      pages.splice(page, slot.value_at() + first, end - first, end - first));
 }
 
 }  // namespace sorted_pages_cc
@@ -344,7 +343,7 @@ bool SortedPages::join_children(Node parent, size_t left_at) {
         rest.remove_prefix(first.end);
     }
     moved += rest;
-    copy_bytes(moved, pages.splice(left.child(), left_bytes, 0, moved.size()));
+    std::ranges::copy(moved, pages.splice(left.child(), left_bytes, 0, moved.size()));
     pages_.numbers->give_back(pages, right.child());
     pages.splice(parent.page, right.begin, right.end - right.begin, 0);
     return true;

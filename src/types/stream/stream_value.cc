@@ -4,7 +4,6 @@
 #include <array>
 
 #include "base/bytes/coding.h"
-#include "base/bytes/copy_bytes.h"
 #include "base/check.h"
 #include "types/common/element_journal.h"
 #include "types/stream/entry_element.h"
@@ -88,7 +87,7 @@ std::string_view StreamValue::write_record() {
     const size_t base_size = coding_.is_compact() ? sizeof(uint64_t) : 0;
     record_.resize(entries.size() + names().size() + groups.size() + base_size + kCounters);
     char* at = record_.data();
-    for (const std::string_view part : {entries, names(), groups}) at = copy_bytes(part, at);
+    for (const std::string_view part : {entries, names(), groups}) at = std::ranges::copy(part, at).out;
     if (base_size != 0) store_le(at, coding_.base_ms());
     char* const counters = at + base_size;
     store_stream_id(counters, last_id_);

@@ -141,7 +141,8 @@ def check(what, apps, undisturbed):
 def play(cluster, own, others, apps, rounds):
     under_load(apps, lambda: None)
     check("first jobs", apps, undisturbed=True)
-    assert cluster.coordinator() is others[0], "the node that got the first jobs should coordinate"
+    # The node that got the jobs coordinates, unless a script that it had forwarded asked for the switch first.
+    assert cluster.coordinator() is not own, "the next jobs would not be forwarded"
     for app in apps:
         app.move_to(own.port)
     under_load(apps, lambda: None)

@@ -58,6 +58,9 @@ class Package(unittest.TestCase):
             try:
                 wait_for("the server answers", lambda: answers(client))
                 self.assertTrue(client.set("greeting", "hello"))
+                loaded = pathlib.Path(f"/proc/{server.pid}/maps").read_text(encoding="utf-8").split()
+                self.assertEqual({path for path in loaded if "/libstdc++" in path},
+                                 {f"{place}/usr/lib/torc/libstdc++.so.6"})
                 self.assertEqual(client.config_get("supervised"), {"supervised": "systemd"})
                 self.assertIn("dir /var/lib/torc\n", (root / "etc/torc/torc.conf").read_text(encoding="utf-8"))
             finally:

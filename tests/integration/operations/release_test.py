@@ -84,7 +84,8 @@ class Release(unittest.TestCase):
             self.assertLess(set(entry["Layers"]), set(archive.getnames()))
 
     def test_the_tarball_serves_in_a_root_that_has_only_glibc(self) -> None:
-        glibc = re.findall(r"(?m)^.*/(?:ld-linux[^/\n]*|lib[cm]\.so\.6)$", run("dpkg-query", "--listfiles", "libc6"))
+        glibc = re.findall(r"(?m)^.*/(?:ld-linux[^/\n]*|lib[cm]\.so\.6|libdl\.so\.2)$",
+                           run("dpkg-query", "--listfiles", "libc6"))
         run("cp", "--parents", *glibc, str(self.folder))
         run("tar", "-xf", str(self.file(".tar.gz")), "-C", str(self.folder))
         tree, = (path.name for path in self.folder.glob("torc-*"))

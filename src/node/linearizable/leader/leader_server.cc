@@ -6,12 +6,9 @@ namespace torc {
 
 LeaderServer::LeaderServer(WorkerCore& worker, PeerLayer& peers, LeaderDirectory& leaders, LeaderLinks& links,
                            const MakeExecutor& make_executor)
-    : shared_{worker,
-              peers,
-              leaders,
-              links,
-              ExecutorPool(make_executor),
-              ReceiptIndex(leaders.views().table())} {}
+    : shared_{
+          worker, peers, leaders, links, ExecutorPool(make_executor), ReceiptIndex(leaders.views().table())} {
+}
 
 bool LeaderServer::on_request(LinkNumber link, std::string_view message) {
     const auto request = decode_leader_request(message);

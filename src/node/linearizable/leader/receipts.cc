@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/bytes/coding.h"
-#include "base/bytes/copy_bytes.h"
 #include "keyspace/entries/entry_format.h"
 
 namespace torc {
@@ -49,9 +48,9 @@ void ReceiptWriter::take(const StreamName& stream, uint64_t number, std::string_
     into.resize(kStreamNameBytes + earlier_.size() + kReceiptHeadBytes + reply.size());
     store_le(into.data(), stream.actor);
     store_le(into.data() + 8, stream.serial);
-    char* const own = copy_bytes(earlier_.view(), into.data() + kStreamNameBytes);
+    char* const own = std::ranges::copy(earlier_.view(), into.data() + kStreamNameBytes).out;
     store_receipt_head(own, number, reply);
-    copy_bytes(reply, own + kReceiptHeadBytes);
+    std::ranges::copy(reply, own + kReceiptHeadBytes);
     earlier_.clear();
 }
 

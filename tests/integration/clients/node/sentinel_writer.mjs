@@ -25,7 +25,8 @@ async function nodeRedis(socket) {
   const client = createSentinel({
     name: "mymaster", sentinelRootNodes: sentinels,
     nodeClientOptions: { password, socket },
-    sentinelClientOptions: { password: sentinelPassword, socket },
+    // Without pings, the idle subscription times out while the library waits for a frozen Sentinel, and it starts over.
+    sentinelClientOptions: { password: sentinelPassword, socket, pingInterval: 250 },
   }).on("error", complain);
   await client.connect();
   return (number) => client.sAdd(library, String(number));
