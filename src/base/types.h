@@ -18,6 +18,10 @@ inline constexpr unsigned kShards = kSlots / kSlotsPerShard;
 inline constexpr ShardId shard_of(SlotId slot) {
     return slot / kSlotsPerShard;
 }
+/// The shard's i-th slot, counted from 0.
+inline constexpr SlotId slot_in_shard(unsigned shard, unsigned i) {
+    return static_cast<SlotId>(shard * kSlotsPerShard + i);
+}
 
 inline constexpr int64_t kNoExpiry = -1;  // of an absolute time in milliseconds
 

@@ -32,6 +32,7 @@ constexpr size_t kMaxReplaced = 1 << 16;  // bytes in one EXEC; beyond it, pages
 constexpr size_t kMaxSearched = 1024;     // bytes of a page; larger ones are of lists, and walked
 constexpr PageNumber kPagesAhead = 256;   // fetched together when all are copied
 constexpr size_t kMaxPrefetched = 128;    // pages at a time
+constexpr size_t kChangesAhead = 8;       // prefetched while the changes are stored
 constexpr uint32_t kNoSplice = PageChange::kNoSplice;
 
 // As parts of maxmemory: the pages that are fetched before streaming begins, and those of one window.
@@ -203,13 +204,17 @@ class PageOverlay::Set final : public PageSet {
     }
 
     void store() {
-        for (PageChange* const change : changes_) {
+        for (size_t i = 0; i < changes_.size(); ++i) {
+            if (i + 2 * kChangesAhead < changes_.size()) prefetch_changes_after(i);
+            PageChange* const change = changes_[i];
             const PageName name(collection_, change->number);
             const KeyRef key{name.bytes(), change->hash, slot_};
             if (change->copied)
                 store_copy(*change, key);
             else if (change->last_splice != kNoSplice)
                 log_splices(*change, key);
+            // The next pages' records then reuse its memory.
+            if (changes_.size() > kKeptChanges) std::string().swap(change->bytes);
         }
         forget();
         cached_at_ = moment();
@@ -384,6 +389,19 @@ class PageOverlay::Set final : public PageSet {
             in_order[--count] = {splice.offset, splice.removed, splice.added};
         }
         overlay_.store_.touch_page(overlay_.batch_, db_, key, change.record, size_before, in_order);
+    }
+
+    /// A command that changes thousands of pages has pushed the first ones out of the processor's cache.
+    void prefetch_changes_after(size_t index) const {
+        __builtin_prefetch(changes_[index + 2 * kChangesAhead]);
+        const PageChange& change = *changes_[index + kChangesAhead];
+        __builtin_prefetch(change.record);
+        if (const Record* const nearer = changes_[index + kChangesAhead / 2]->record)
+            overlay_.store_.prefetch_for_change(slot_, nearer);
+        if (table_ != nullptr) table_->prefetch_bucket(change.hash);
+        if (!change.copied) return;
+        __builtin_prefetch(change.bytes.data());
+        prefetch_rest(change.bytes, kMaxSearched);
     }
 
     void store_copy(PageChange& change, const KeyRef& key) {

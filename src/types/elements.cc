@@ -3,11 +3,9 @@
 #include <algorithm>
 #include <bit>
 #include <functional>
-#include <limits>
 #include <utility>
 
 #include "base/bytes/coding.h"
-#include "base/bytes/copy_bytes.h"
 #include "base/bytes/varint.h"
 #include "base/check.h"
 #include "types/hash/hash_value.h"
@@ -20,7 +18,6 @@
 namespace torc {
 namespace {
 
-constexpr uint64_t kAny = std::numeric_limits<uint64_t>::max();
 constexpr size_t kCounterBytes = 40;
 
 template <class Value>
@@ -39,7 +36,7 @@ std::string hash_record(std::span<const Element> elements, bool outgrown) {
 
 std::string set_record(std::span<const Element> elements, bool outgrown) {
     SetValue set;
-    for (const Element& member : elements) set.add(member.name, {kAny, kAny, kAny});
+    for (const Element& member : elements) set.add_element(member.name);
     if (outgrown) set.outgrow();
     return std::string(set.bytes());
 }
@@ -108,7 +105,7 @@ char* Elements::room(size_t bytes) {
 
 std::string_view Elements::keep(std::string_view text) {
     char* const to = room(text.size());
-    return {to, copy_bytes(text, to)};
+    return {to, std::ranges::copy(text, to).out};
 }
 
 Elements::Elements(ValueType type, std::string_view record, PageSet* pages) {
@@ -208,6 +205,11 @@ std::string record_in_pages(ValueType type, std::string_view record, PageSet& pa
     if (type == ValueType::zset) return moved_to(pages, ZsetValue(record));
     if (type == ValueType::list) return moved_to(pages, ListValue(record));
     return moved_to(pages, StreamValue(record));
+}
+
+std::string record_out_of_pages(ValueType type, std::string_view record, PageSet& pages) {
+    // A list's next change determines the encoding that redis-server would report.
+    return record_of_elements(type, Elements(type, record, &pages).all(), type != ValueType::list);
 }
 
 bool has_outgrown(ValueType type, std::string_view record) {

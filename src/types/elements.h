@@ -67,6 +67,8 @@ void raise_counters(StreamValue& stream);
 std::string record_of_elements(ValueType type, std::span<const Element> elements, bool outgrown);
 /// Moves the elements of `record` into new pages, and returns the record that names them.
 std::string record_in_pages(ValueType type, std::string_view record, PageSet& pages);
+/// The reverse, which leaves the pages as they are.
+std::string record_out_of_pages(ValueType type, std::string_view record, PageSet& pages);
 bool has_outgrown(ValueType type, std::string_view record);
 
 }  // namespace torc

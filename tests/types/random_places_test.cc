@@ -46,6 +46,18 @@ TEST(RandomPlacesTest, DifferentPlacesAreAsLikelyHoweverMany) {
     }
 }
 
+TEST(RandomPlacesTest, FewOfManyAreDifferentAndAsLikely) {
+    Rng rng(1);
+    std::vector<uint64_t> counts(100);
+    for (int round = 0; round < 500; ++round) {
+        const auto places = distinct_places(rng, 10'000, 100);
+        ASSERT_EQ(places.size(), 100U);
+        ASSERT_EQ(std::ranges::adjacent_find(places, std::greater_equal()), places.end());
+        for (const uint64_t place : places) ++counts.at(place / 100);
+    }
+    EXPECT_LT(unevenness(counts), kMaxUneven);
+}
+
 TEST(RandomPlacesTest, AllOfThem) {
     Rng rng(1);
     EXPECT_EQ(distinct_places(rng, 4, 4), (std::vector<uint64_t>{0, 1, 2, 3}));

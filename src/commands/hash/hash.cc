@@ -1,5 +1,7 @@
 // The basic hash commands. Field expiry is in hash_expiry.cc.
 
+#include <algorithm>
+#include <boost/container/small_vector.hpp>
 #include <cmath>
 #include <string>
 
@@ -109,13 +111,13 @@ void hexists(Call& call) {
 void hdel(Call& call) {
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return;
-    int64_t removed = 0;
-    for (const std::string_view name : call.args.subspan(2)) {
-        if (!found->fields.erase(name)) continue;
-        call.keys.note_changed_field(name);
-        ++removed;
-    }
-    if (removed == 0 || store_hash(call, call.args[1], *found)) call.reply.integer(removed);
+    const Args names = call.args.subspan(2);
+    boost::container::small_vector<size_t, 8> removed;
+    found->fields.erase_all(names, [&removed](size_t index, std::string_view) { removed.push_back(index); });
+    std::ranges::sort(removed);  // events list the fields in the command's order
+    for (const size_t index : removed) call.keys.note_changed_field(names[index]);
+    if (removed.empty() || store_hash(call, call.args[1], *found))
+        call.reply.integer(static_cast<int64_t>(removed.size()));
 }
 
 void hincrby(Call& call) {

@@ -42,8 +42,7 @@ void sadd(Call& call) {
 void srem(Call& call) {
     auto found = find_set_to_change(call, call.args[1]);
     if (!found) return;
-    int64_t removed = 0;
-    for (const std::string_view member : call.args.subspan(2)) removed += found->members.erase(member);
+    const auto removed = static_cast<int64_t>(found->members.erase_all(call.args.subspan(2)));
     if (removed == 0 || store_set(call, call.args[1], *found)) call.reply.integer(removed);
 }
 
@@ -154,22 +153,14 @@ void spop(Call& call) {
 
     constexpr uint64_t kFewLeft = 5;  // popped members per remaining one
     const uint64_t taken = std::min(static_cast<uint64_t>(*count), size);
-    Rng& rng = thread_rng();
-    const std::vector<uint64_t> places = distinct_places(rng, size, taken);
     if (!one) call.reply.set(taken);
-    std::vector<std::string> members;  // kept for a paged set, where a second search is costly
-    found->members.walk_places(places, [&](std::string_view member) {
-        call.reply.bulk(member);
-        if (found->members.is_paged() && taken != size) members.emplace_back(member);
-    });
+    const auto reply = [&call](std::string_view member) { call.reply.bulk(member); };
     if (taken == size) {
+        found->members.walk(reply);
         call.keys.erase(call.args[1]);
         return;
     }
-    if (found->members.is_paged())
-        for (const std::string& member : members) found->members.erase(member);
-    else
-        found->members.erase_places(places);
+    found->members.pop(distinct_places(thread_rng(), size, taken), reply);
     if (found->members.outgrown() && (size - taken) * kFewLeft <= taken) renew_encoding(call, found->members);
     store_set(call, call.args[1], *found);
 }

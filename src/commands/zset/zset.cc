@@ -167,8 +167,7 @@ void zrem(Call& call) {
     if (!found) return;
     ZsetValue& value = found->value;
     if (value.is_paged()) {
-        int64_t removed = 0;
-        for (const std::string_view member : members) removed += value.erase(member);
+        const auto removed = static_cast<int64_t>(value.erase_all(members));
         if (removed != 0) store_zset(call, key, value, found->expire_at_ms);
         return call.reply.integer(removed);
     }

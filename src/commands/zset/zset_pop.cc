@@ -39,6 +39,7 @@ void pop(Call& call, std::string_view key, FoundZset& found, bool highest, int64
     } else {
         found.value.walk(ranks.first, ranks.end, highest,
                          [&](std::string_view member, double score) { reply({member, score}); });
+        if (popped == found.value.size()) return (void)call.keys.erase(key);
         found.value.erase_ranks(ranks.first, ranks.end);
     }
     store_zset(call, key, found.value, found.expire_at_ms);

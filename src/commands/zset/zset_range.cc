@@ -276,7 +276,9 @@ void remove(Call& call) {
     auto found = find_zset_to_change(call, call.args[1]);
     if (!found) return;
     const RankRange ranks = range->ranks_in(found->value);
-    if (ranks.size() != 0) {
+    if (found->exists && ranks.size() == found->value.size()) {
+        call.keys.erase(call.args[1]);
+    } else if (ranks.size() != 0) {
         PageStream stream(found->value.pages(), call.args[1]);
         found->value.erase_ranks(ranks.first, ranks.end);
         stream.end();

@@ -867,7 +867,10 @@ std::string_view CellKeyspace::without_collections(std::string_view cell) {
 
 void CellKeyspace::copy(std::string_view from, Keyspace& target, std::string_view to) {
     Value value = *peek(from);
-    if (value.type != ValueType::string && names_pages(value.bytes))
+    if (!is_sibling_type(value.type) && names_pages(value.bytes))  // the copy gets new dots
+        value.bytes =
+            shown_.emplace_back(record_out_of_pages(value.type, value.bytes, *pages(from, value.bytes)));
+    else if (value.type != ValueType::string && names_pages(value.bytes))
         value.bytes = *CellView::of_valid(whole_of(ref(from))).plain_value();
     target.put(to, value.type, value.bytes, value.expire_at_ms);
 }
@@ -976,7 +979,7 @@ std::string_view CellKeyspace::sound_or_lost(std::string_view key) {
         cell = {};
         if (!run_.cells->is_only_copy(*run_.topology->ring, at) &&
             has_damaged_pages(run_.store, at.slot, bytes_of(at))) {
-            log_warning("A value in slot {} has a damaged page: it is being restored from the other replicas",
+            log_warning("A value in slot {} is damaged: it is being restored from the other replicas",
                         at.slot);
             forget(key);
             run_.cells->cluster().unsettle(at.shard());

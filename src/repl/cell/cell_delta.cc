@@ -2,7 +2,6 @@
 
 #include "base/bytes/byte_writer.h"
 #include "base/scratch.h"
-#include "repl/versions/cell_codec.h"
 #include "types/stream/stream_value.h"
 
 namespace torc {
@@ -100,6 +99,17 @@ void write_delta(std::string& out, const CellDelta& delta) {
     }
     from.fail();
     return false;
+}
+
+Few<std::string_view, 4> read_erased_names(ByteReader& from, std::string_view first) {
+    Few<std::string_view, 4> names{first};
+    for (ByteReader next = from; next.left() != 0; from = next) {
+        if (next.fixed<uint8_t>() != static_cast<uint8_t>(ChangeKind::erase)) break;
+        const std::string_view name = next.text();
+        if (!next.ok()) break;  // read_change() reports that
+        names.push_back(name);
+    }
+    return names;
 }
 
 void DeltaRecorder::put(const Element& element, const std::optional<Element>& before) {

@@ -27,6 +27,7 @@
 #include "base/types.h"
 #include "repl/cell/group_changes.h"
 #include "repl/cell/group_edits.h"
+#include "repl/versions/cell_codec.h"
 #include "repl/versions/dot.h"
 #include "repl/versions/varint.h"
 #include "types/common/element_journal.h"
@@ -67,6 +68,9 @@ struct ElementChange {
 };
 /// Returns false at the end or for malformed bytes; `from` tells which.
 bool read_change(ByteReader& from, ElementChange& change);
+/// After read_change() has returned the erasure of `first`: reads those that directly follow, and returns all
+/// their names.
+Few<std::string_view, 4> read_erased_names(ByteReader& from, std::string_view first);
 
 /// Encodes a command's changes for a delta.
 class DeltaRecorder final : public ElementJournal {

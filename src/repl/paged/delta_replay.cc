@@ -28,7 +28,6 @@ bool erases_within(const ElementChange& change, size_t size) {
 }
 
 bool replay(HashValue& hash, const ElementChange& change) {
-    if (change.kind == ChangeKind::erase) return hash.erase(change.element.name);
     const auto at_ms = static_cast<int64_t>(change.element.number);
     if (at_ms != kNoExpiry && at_ms <= 0) return false;
     if (change.kind == ChangeKind::expiry) {
@@ -43,12 +42,10 @@ bool replay(HashValue& hash, const ElementChange& change) {
 }
 
 bool replay(SetValue& set, const ElementChange& change) {
-    if (change.kind == ChangeKind::erase) return set.erase(change.element.name);
     return change.kind == ChangeKind::put && set.add(change.element.name, {});
 }
 
 bool replay(ZsetValue& zset, const ElementChange& change) {
-    if (change.kind == ChangeKind::erase) return zset.erase(change.element.name);
     const auto score = std::bit_cast<double>(change.element.number);
     if (!stores_by_name(change) || std::isnan(score)) return false;
     zset.put(change.element.name, score);
@@ -104,13 +101,25 @@ bool replay(StreamValue& stream, const ElementChange& change) {
     return true;
 }
 
+/// Replays the change, and after an erasure the following ones from `rest` with it.
+template <class Value>
+bool replay_next(Value& value, const ElementChange& change, ByteReader& rest) {
+    if constexpr (requires { value.erase_all({}); }) {
+        if (change.kind == ChangeKind::erase) {
+            const auto names = read_erased_names(rest, change.element.name);
+            return value.erase_all(names) == names.size();
+        }
+    }
+    return replay(value, change);
+}
+
 template <class Value>
 bool replay_all(std::string& out, Value value, std::span<const CellDelta> deltas) {
     ElementChange change;
     for (const CellDelta& delta : deltas) {
         ByteReader from(delta.changes);
         while (read_change(from, change))
-            if (!replay(value, change)) return false;
+            if (!replay_next(value, change, from)) return false;
         if (!from.ok()) return false;
     }
     if constexpr (!std::is_same_v<Value, StreamValue>) {

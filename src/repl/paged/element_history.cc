@@ -107,6 +107,25 @@ void ElementHistory::add(const HistoryEntry& entry) {
         in_order_.push_back(entry_);
 }
 
+void ElementHistory::fill(size_t count, const std::function<HistoryEntry(size_t)>& entry_at) {
+    if (!by_name_) {
+        for (size_t i = 0; i < count; ++i) add(entry_at(i));
+        return;
+    }
+    std::vector<HashField> fields(count);
+    std::vector<size_t> starts(count + 1);  // in `bytes`
+    std::string bytes;
+    for (size_t i = 0; i < count; ++i) {
+        const HistoryEntry entry = entry_at(i);
+        ledger_.enter(entry_, entry);
+        fields[i].name = entry.shown.element.name;
+        starts[i + 1] = bytes.append(entry_).size();
+    }
+    for (size_t i = 0; i < count; ++i)
+        fields[i].value = {bytes.data() + starts[i], starts[i + 1] - starts[i]};
+    by_name_->fill_pages(fields);
+}
+
 std::optional<ElementHistory::Atoms> ElementHistory::atoms_of(std::span<const Element> elements) {
     Atoms atoms;
     atoms.shown.reserve(elements.size());
@@ -170,7 +189,7 @@ bool ElementHistory::apply(const CellDelta& delta) {
     bool fits = true;
     for (ElementChange change; fits && read_change(from, change);) {
         if (change.kind == ChangeKind::erase)
-            fits = erase(change.element.name);
+            fits = erase_all(read_erased_names(from, change.element.name));
         else if (change.kind == ChangeKind::insert)
             fits = insert(change, delta, draw);
         else if (change.kind == ChangeKind::erase_run)
@@ -208,11 +227,9 @@ void ElementHistory::put_in_state(std::string& entry, const ElementChange& chang
     ledger_.enter(entry, now);
 }
 
-bool ElementHistory::erase(std::string_view name) {
-    const auto found = by_name_ ? by_name_->find(name) : std::nullopt;
-    if (!found) return false;
-    ledger_.remove(found->value, name);
-    return by_name_->erase(name);
+bool ElementHistory::erase_all(std::span<const std::string_view> names) {
+    const auto remove = [&](size_t index, std::string_view entry) { ledger_.remove(entry, names[index]); };
+    return by_name_ && by_name_->erase_all(names, remove) == names.size();
 }
 
 bool ElementHistory::insert(const ElementChange& change, const CellDelta& delta, Rng& draw) {

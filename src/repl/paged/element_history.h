@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -40,8 +41,8 @@ class ElementHistory {
     /// for other types. `head` has the state in the place of its dots.
     static void prefetch(const CollectedCell& head, PageSet& pages, std::string_view name);
 
-    /// Appends the entry of the collection's next element.
-    void add(const HistoryEntry& entry);
+    /// Gives an empty history the entries of all elements, in their order. The names must outlive the call.
+    void fill(size_t count, const std::function<HistoryEntry(size_t)>& entry_at);
     /// Returns false if the delta's changes don't fit the history.
     bool apply(const CellDelta& delta);
 
@@ -64,7 +65,7 @@ class ElementHistory {
     void replace(const HistoryEntry& entry);
     void insert_at(size_t index, const HistoryEntry& entry);
     /// False when there are no such entries.
-    bool erase(std::string_view name);
+    bool erase(std::string_view name) { return erase_all({&name, 1}); }
     bool erase_run(size_t index, size_t count);
 
     const HistoryLedger& ledger() const { return ledger_; }
@@ -80,6 +81,8 @@ class ElementHistory {
     /// Where a stream's counters or groups have their entry; null for all else.
     std::string* entry_in_state(std::string_view name);
     std::optional<std::string_view> bytes_of(std::string_view name);
+    void add(const HistoryEntry& entry);
+    bool erase_all(std::span<const std::string_view> names);
     bool put(const ElementChange& change, const CellDelta& delta);
     void put_in_state(std::string& entry, const ElementChange& change, const Dot& dot);
     bool insert(const ElementChange& change, const CellDelta& delta, Rng& draw);

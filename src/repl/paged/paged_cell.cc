@@ -129,12 +129,14 @@ void add_all(ElementHistory& history, const CollectionHead& whole) {
     read_beside(whole, beside);
     std::unordered_map<std::string_view, std::vector<Atom>> by_name;
     for (const Atom& atom : beside) by_name[owning_name(whole.type, atom)].push_back(atom);
-    for (const Atom& atom : read_shown(whole, elements.all())) {
+    const std::vector<Atom> shown = read_shown(whole, elements.all());
+    history.fill(shown.size(), [&](size_t index) {
+        const Atom& atom = shown[index];
         HistoryEntry entry{atom, atom.element.name.size() + atom.element.value.size()};
         if (!by_name.empty() && whole.type != ValueType::list)
             if (auto others = by_name.extract(atom.element.name)) entry.beside = std::move(others.mapped());
-        history.add(entry);
-    }
+        return entry;
+    });
 }
 
 bool module_value_wants_pages(const CellView& view, uint64_t min_weight) {
@@ -232,9 +234,7 @@ std::optional<std::string> whole_cell(std::string_view head, PageSet& pages) {
     if (read_string_head(cell)) return whole_string_cell(cell, shares.elements);
     const CollectionHead paged = *read_collection(cell.collections[0]);
     const ValueType type = paged.type;
-    // A list's next change determines the encoding that redis-server would report.
-    const std::string record = record_of_elements(type, Elements(type, paged.record, &shares.elements).all(),
-                                                  type != ValueType::list);
+    const std::string record = record_out_of_pages(type, paged.record, shares.elements);
     const Elements elements(type, record);  // in the record's order
     ElementHistory history(paged, cell_weight(head), shares.history);
     const auto atoms = history.atoms_of(elements.all());

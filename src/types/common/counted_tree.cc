@@ -76,13 +76,13 @@ std::vector<PageNumber> CountedTree::following(const Place& place, uint64_t elem
     return found;
 }
 
-/// Splices only the bytes that change, since the log records them: the upper six change only by a carry.
+/// Splices only the bytes that change, since the log records them: the upper seven change only by a carry.
 void CountedTree::add_to_count(const Place::Step& step, int64_t count) {
-    constexpr size_t kLowBytes = sizeof(uint16_t), kHighBytes = sizeof(uint64_t) - kLowBytes;
+    constexpr size_t kLowBytes = sizeof(uint8_t), kHighBytes = sizeof(uint64_t) - kLowBytes;
     const size_t offset = step.index * kChild + kCountAt;
     char* const low = pages_.splice(step.page, offset, kLowBytes, kLowBytes);
-    const int64_t sum = load_le<uint16_t>(low) + count;
-    store_le(low, static_cast<uint16_t>(sum));
+    const int64_t sum = load_le<uint8_t>(low) + count;
+    store_le(low, static_cast<uint8_t>(sum));
     const int64_t carry = sum >> (8 * kLowBytes);
     if (carry == 0) return;
     char* const high = pages_.splice(step.page, offset + kLowBytes, kHighBytes, kHighBytes);

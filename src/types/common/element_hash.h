@@ -17,7 +17,8 @@ inline uint64_t lookup_hash(std::string_view element) {
 
 /// The positions in the order of HSCAN and SSCAN. That order never changes, since a client may keep a cursor
 /// over a restart. A cursor is the first position not yet visited.
-inline constexpr uint64_t kScanPlaces = 1ULL << 48;
+inline constexpr unsigned kScanPlaceBits = 48;
+inline constexpr uint64_t kScanPlaces = 1ULL << kScanPlaceBits;
 inline uint64_t scan_place(std::string_view element) {
     return hash64(element, 0) >> 16;
 }

@@ -33,11 +33,13 @@
 #include <vector>
 
 #include "base/bytes/coding.h"
+#include "base/bytes/reverse_bits.h"
 #include "base/check.h"
 #include "base/random/rng.h"
 #include "types/common/element_hash.h"
 #include "types/common/entry_split.h"
 #include "types/common/page_set.h"
+#include "types/common/place_order.h"
 #include "types/common/reused_memory.h"
 
 namespace torc {
@@ -129,18 +131,67 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         return result;
     }
 
+    /// Puts elements with distinct names into an empty collection, which begins with about the pages that
+    /// they need. `bytes_of(element)` is about what the element adds to its page.
+    template <class Element, class BytesOf>
+    void fill(std::span<const Element> elements, const BytesOf& bytes_of) {
+        TORC_CHECK(elements_ == 0 && buckets_ == 1);
+        uint64_t weight = 0;
+        for (const Element& element : elements)
+            weight += std::min<size_t>(bytes_of(element), bytes_per_page_);
+        buckets_ = static_cast<PageNumber>(weight / bytes_per_page_ + 1);
+        PlaceOrder order(elements, place_bits(),
+                         [](const Element& element) { return Bucket::name_of(element); });
+        weight_ = 0;
+        for (uint64_t from = 0; from < kScanPlaces;) {
+            const Share share = share_of(from);
+            Bucket bucket{std::string_view{}};
+            for (const PlacedElement& placed : order.take_below(share.end))
+                bucket.add_element(elements[placed.index]);
+            write(share.page, std::move(bucket));
+            from = share.end;
+        }
+        elements_ = elements.size();
+        while (is_crowded()) split();
+        while (is_sparse()) join();
+    }
+
+    /// True if removing so many elements one by one would take longer than erase_if().
+    bool is_worth_a_sweep(size_t removed) const { return removed >= std::max<size_t>(buckets_, kMinSwept); }
+    /// Removes the elements for which goes(element) holds. It reads all pages, asks once about each element,
+    /// and writes a changed page once. It calls PageSet::pass(), and changes nothing if no element goes.
+    template <class Goes>
+    void erase_if(const Goes& goes) {
+        sweep([&](const Share& share) { erase_in_page(share.page, goes); });
+    }
+    /// As erase_if(), for the elements with these names, which may repeat or be absent. Calls
+    /// erased(first index in `names`, element) for each.
+    template <class Erased>
+    void erase_all(std::span<const std::string_view> names, const Erased& erased) {
+        PlaceOrder order(names, place_bits(), [](std::string_view name) { return name; });
+        sweep([&](const Share& share) {
+            const std::span<const PlacedElement> wanted = order.take_below(share.end);
+            if (wanted.empty()) return;
+            erase_in_page(share.page, [&](const auto& element) {
+                const std::string_view name = Bucket::name_of(element);
+                const uint64_t place = scan_place(name);
+                const auto found = std::ranges::find_if(wanted, [&](const PlacedElement& placed) {
+                    return placed.place == place && names[placed.index] == name;
+                });
+                if (found != wanted.end()) erased(found->index, element);
+                return found != wanted.end();
+            });
+        });
+    }
+
     /// Calls visit(Bucket&) for the pages that cover the positions [from, end), in order, until it returns
     /// false.
     template <class Visit>
     void walk_pages(uint64_t from, uint64_t end, const Visit& visit) const {
-        while (from < end) {
-            pages_.pass();
-            const Share share = share_of(from);
-            if (!pages_.is_at_hand(share.page)) fetch_from(share, end);
+        walk_shares(from, end, [&](const Share& share) {
             Bucket bucket(pages_.read(share.page));
-            if (!visit(bucket)) return;
-            from = share.end;
-        }
+            return visit(bucket);
+        });
     }
 
     /// As walk_pages() for all positions. Callers announce size() elements first, so it throws
@@ -171,9 +222,10 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     }
 
   private:
-    static constexpr unsigned kPlaceBits = 48;
-    static constexpr uint64_t kFetchedAhead = 256;   // pages of a walk
-    static constexpr PageNumber kCachedPages = 256;  // so few stay in the processor's cache
+    static constexpr uint64_t kFetchedAhead = 256;    // pages of a walk
+    static constexpr PageNumber kCachedPages = 256;   // so few stay in the processor's cache
+    static constexpr unsigned kPrefetchedAhead = 16;  // pages of a walk
+    static constexpr size_t kMinSwept = 64;           // fewer removals are logged as small deltas
 
     static State state_in(std::string_view record) {
         TORC_CHECK(record.size() == kRecordBytes);
@@ -210,7 +262,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             max_count_ = (expected + static_cast<uint64_t>(above)) & ~uint64_t{1};
         }
         Found operator()(Rng& rng) const {
-            const PageNumber page = pages_.page_of(rng.next() >> (64 - kPlaceBits));
+            const PageNumber page = pages_.page_of(rng.next() >> (64 - kScanPlaceBits));
             const bool split = page >= half_ || page < pages_.buckets_ - half_;
             return {page, rng.below(split ? max_count_ / 2 : max_count_)};
         }
@@ -298,10 +350,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
 
     /// The place's highest bits, the other way round, are the hash of linear hashing.
     [[gnu::always_inline]] PageNumber page_of(uint64_t place) const {
-        auto hash = static_cast<uint32_t>(place >> (kPlaceBits - 32));
-        hash = (hash >> 1 & 0x55555555) | (hash & 0x55555555) << 1;
-        hash = (hash >> 2 & 0x33333333) | (hash & 0x33333333) << 2;
-        hash = __builtin_bswap32((hash >> 4 & 0x0f0f0f0f) | (hash & 0x0f0f0f0f) << 4);
+        const auto hash = static_cast<uint32_t>(reverse_bits(place << (64 - kScanPlaceBits)));
         const uint32_t mask = UINT32_MAX >> std::countl_zero(buckets_);
         return hash & ((hash & mask) < buckets_ ? mask : mask >> 1);
     }
@@ -311,7 +360,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         // Buckets that were split already are told apart by one bit more.
         const bool is_split = page >= half || page < buckets_ - half;
         const unsigned shift =
-            kPlaceBits - static_cast<unsigned>(std::countr_zero(half)) - (is_split ? 1 : 0);
+            kScanPlaceBits - static_cast<unsigned>(std::countr_zero(half)) - (is_split ? 1 : 0);
         return {page, ((place >> shift) + 1) << shift};
     }
 
@@ -333,6 +382,29 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         }
     }
 
+    /// Calls visit(Share) as walk_pages() visits.
+    template <class Visit>
+    void walk_shares(uint64_t from, uint64_t end, const Visit& visit) const {
+        for (unsigned visited = 0; from < end; ++visited) {
+            pages_.pass();
+            const Share share = share_of(from);
+            // A walk that ends in its first page needs no other.
+            if (visited % kPrefetchedAhead == 1 && buckets_ > kCachedPages) prefetch_from(from, end);
+            if (!pages_.is_at_hand(share.page)) fetch_from(share, end);
+            if (!visit(share)) return;
+            from = share.end;
+        }
+    }
+
+    void prefetch_from(uint64_t from, uint64_t end) const {
+        for (unsigned i = 0; i < kPrefetchedAhead && from < end; ++i) {
+            const Share share = share_of(from);
+            pages_.prefetch(share.page);
+            from = share.end;
+        }
+        pages_.load_prefetched();
+    }
+
     void fetch_from(Share share, uint64_t end) const {
         for (uint64_t i = 0; i < kFetchedAhead && share.end < end; ++i) {
             share = share_of(share.end);
@@ -350,8 +422,58 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     /// was written with larger pages gets there step by step.
     void rebalance() {
         constexpr unsigned kMaxSplits = 4;
-        for (unsigned i = 0; i < kMaxSplits && weight_ > uint64_t{buckets_} * bytes_per_page_; ++i) split();
-        while (buckets_ > 1 && weight_ < uint64_t{buckets_} * (bytes_per_page_ / 4)) join();
+        for (unsigned i = 0; i < kMaxSplits && is_crowded(); ++i) split();
+        while (is_sparse()) join();
+    }
+    bool is_crowded() const { return weight_ > uint64_t{buckets_} * bytes_per_page_; }
+    bool is_sparse() const { return buckets_ > 1 && weight_ < uint64_t{buckets_} * (bytes_per_page_ / 4); }
+
+    /// The highest bits of a place that choose its page.
+    unsigned place_bits() const { return static_cast<unsigned>(std::bit_width(buckets_)); }
+
+    /// Calls change(Share) for all pages, and then joins those that have become too many.
+    template <class Change>
+    void sweep(const Change& change) {
+        const uint64_t elements_before = elements_;
+        walk_shares(0, kScanPlaces, [&](const Share& share) {
+            change(share);
+            return true;
+        });
+        for (; elements_ != elements_before && is_sparse(); pages_.pass()) join();
+    }
+
+    /// Calls take(Bucket&& kept, Bucket&& moved) with the two parts of a page, by moves(element).
+    template <class Moves, class Take>
+    static void divide(std::string_view page, const Moves& moves, const Take& take) {
+        Bucket whole(page);
+        if constexpr (requires { whole.has_plain_entries(); }) {
+            if (whole.has_plain_entries()) {
+                EntrySplit halves(page);
+                whole.walk(
+                    [&](const auto& element) { halves.take(Bucket::end_of(element), moves(element)); });
+                return take(Bucket(halves.kept()), Bucket(halves.moved()));
+            }
+        }
+        Bucket kept{std::string_view{}}, moved{std::string_view{}};
+        whole.walk([&](const auto& element) { (moves(element) ? moved : kept).add_element(element); });
+        take(std::move(kept), std::move(moved));
+    }
+
+    template <class Goes>
+    void erase_in_page(PageNumber page, const Goes& goes) {
+        const std::string_view old = pages_.read(page);
+        size_t erased = 0;
+        const auto count_going = [&](const auto& element) {
+            const bool is_gone = goes(element);
+            erased += is_gone ? 1 : 0;
+            return is_gone;
+        };
+        divide(old, count_going, [&](Bucket&& kept, Bucket&&) {
+            if (erased == 0) return;
+            elements_ -= erased;
+            weight_ -= weight_of(old);
+            write(page, std::move(kept));
+        });
     }
 
     [[gnu::noinline]] void split() {
@@ -364,21 +486,10 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         const auto moves = [next_bit](const auto& element) {
             return (scan_place(Bucket::name_of(element)) & next_bit) != 0;
         };
-        Bucket whole(old);
-        if constexpr (requires { whole.has_plain_entries(); }) {
-            if (whole.has_plain_entries()) {
-                EntrySplit halves(old);
-                whole.walk(
-                    [&](const auto& element) { halves.take(Bucket::end_of(element), moves(element)); });
-                write(source, Bucket(halves.kept()));
-                write(added, Bucket(halves.moved()));
-                return;
-            }
-        }
-        Bucket kept{std::string_view{}}, moved{std::string_view{}};
-        whole.walk([&](const auto& element) { (moves(element) ? moved : kept).add_element(element); });
-        write(source, std::move(kept));
-        write(added, std::move(moved));
+        divide(old, moves, [&](Bucket&& kept, Bucket&& moved) {
+            write(source, std::move(kept));
+            write(added, std::move(moved));
+        });
     }
 
     [[gnu::noinline]] void join() {

@@ -79,6 +79,7 @@ class FieldPage {
 
   private:
     static constexpr size_t kCountAt = 1, kHeader = 5;
+    static constexpr size_t kMaxCompared = 128;  // bytes of a value
     static constexpr char kEmpty[kHeader] = {};
 
     const char* start_of(std::string_view name) const {
@@ -91,12 +92,23 @@ class FieldPage {
 
     void replace_value(const char* start, std::string_view value) {
         const HashField old = FieldEntry::at(start, false).field;
+        if (value.size() == old.value.size() && value.size() <= kMaxCompared)
+            return overwrite(old.value, value);
         const size_t length_at = offset_of(start) + varint_size(old.name.size());
         const size_t length_bytes = offset_of(old.name.data()) - length_at;
         char* const to = bytes_.splice(offset_of(old.value.data()), old.value.size(), value.size());
         if (!value.empty()) std::memcpy(to, value.data(), value.size());
         if (value.size() != old.value.size())
             write_varint(bytes_.splice(length_at, length_bytes, varint_size(value.size())), value.size());
+    }
+
+    /// Leaves out the bytes that stay at both ends, as most bytes of a counter or a version do.
+    void overwrite(std::string_view old, std::string_view value) {
+        size_t first = 0, end = value.size();
+        while (first + 1 < end && old[first] == value[first]) ++first;
+        while (first + 1 < end && old[end - 1] == value[end - 1]) --end;
+        char* const to = bytes_.writable(offset_of(old.data()) + first, end - first);
+        if (end != 0) std::memcpy(to, value.data() + first, end - first);
     }
 
     ValueBytes bytes_;

@@ -190,6 +190,23 @@ bool HashValue::erase(std::string_view name) {
     return true;
 }
 
+size_t HashValue::erase_all(std::span<const std::string_view> names, const Erased& erased) {
+    size_t count = 0;
+    if (paged_ != nullptr && expiries_ == nullptr && paged_->is_worth_a_sweep(names.size())) {
+        paged_->erase_all(names, [&](size_t index, const HashField& field) {
+            if (journal_ != nullptr) journal_->erase(field.name);
+            if (erased) erased(index, field.value);
+            ++count;
+        });
+        return count;
+    }
+    for (size_t index = 0; index < names.size(); ++index) {
+        if (const auto field = erased ? find(names[index]) : std::nullopt) erased(index, field->value);
+        count += erase(names[index]) ? 1 : 0;
+    }
+    return count;
+}
+
 std::vector<HashField> HashValue::fields_at(std::span<const uint64_t> places) const {
     if (paged_ != nullptr) return choose_in_pages(places);
     std::vector<uint32_t> order(places.size());
@@ -269,7 +286,15 @@ void HashValue::open_pages(PageSet* pages, std::string_view record) {
 
 void HashValue::move_to_pages(PageSet& pages) {
     paged_ = std::make_unique<Pages>(pages);
-    walk_record([&](const HashField& field) { put_in_pages(field); });
+    if (expiring()) return walk_record([&](const HashField& field) { put_in_pages(field); });
+    std::vector<HashField> fields;
+    fields.reserve(stored_fields());
+    walk_record([&](const HashField& field) { fields.push_back(field); });
+    fill_pages(fields);
+}
+
+void HashValue::fill_pages(std::span<const HashField> fields) {
+    paged_->fill(fields, [](const HashField& field) { return Entry::size_of(field, false); });
 }
 
 std::string_view HashValue::record_of_pages() {

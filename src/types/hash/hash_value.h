@@ -15,6 +15,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -83,6 +84,10 @@ class HashValue {
     /// The field must exist.
     void set_expiry(std::string_view name, int64_t at_ms);
     bool erase(std::string_view name);
+    /// Returns how many of the fields were there. `erased`, if given, gets the first index in `names` and the
+    /// value of each, in any order.
+    using Erased = std::function<void(size_t, std::string_view)>;
+    size_t erase_all(std::span<const std::string_view> names, const Erased& erased = nullptr);
     /// Removal stops as soon as it has reached either number.
     struct DropLimit {
         size_t fields, bytes;
@@ -131,6 +136,9 @@ class HashValue {
         return paged_ == nullptr && outgrown() && bytes_.size() > kMaxInRecord;
     }
     void move_to_pages(PageSet& pages);
+    /// Puts fields with distinct names and without expiries into an empty hash in pages. The journal isn't
+    /// told.
+    void fill_pages(std::span<const HashField> fields);
 
   private:
     friend std::optional<HashEnd> hash_end(std::string_view record_bytes);

@@ -58,12 +58,15 @@ void SetValue::open_pages(PageSet* pages, std::string_view record) {
 }
 
 void SetValue::move_to_pages(PageSet& pages) {
+    flush_pending();
+    const size_t integer_bytes = strings() ? 0 : size_t{2} << width_code();
+    if (!strings()) become_strings();  // so that the members can be viewed
+    std::vector<std::string_view> members;
+    members.reserve(size());
+    walk([&](std::string_view member) { members.push_back(member); });
     auto paged = std::make_unique<HashedPages<SetValue>>(pages);
-    walk([&](std::string_view member) {
-        paged->change(member, [&](SetValue& page) {
-            page.add_element(member);
-            return true;
-        });
+    paged->fill(std::span<const std::string_view>(members), [integer_bytes](std::string_view member) {
+        return integer_bytes != 0 ? integer_bytes : 1 + member.size();
     });
     paged_ = std::move(paged);
 }
@@ -287,13 +290,44 @@ bool SetValue::erase(std::string_view member) {
     return true;
 }
 
-void SetValue::erase_places(std::span<const uint64_t> places) {
-    if (paged_ != nullptr) {
-        std::vector<std::string> members;  // those that walk_places() has visited
-        walk_places(places, [&](std::string_view member) { members.emplace_back(member); });
-        for (const std::string& member : members) erase(member);
-        return;
+size_t SetValue::erase_all(std::span<const std::string_view> members) {
+    const size_t before = size();
+    if (paged_ == nullptr || !paged_->is_worth_a_sweep(members.size())) {
+        for (const std::string_view member : members) erase(member);
+    } else {
+        paged_->erase_all(members, [journal = paged_->pages().journal](size_t, std::string_view member) {
+            if (journal != nullptr) journal->erase(member);
+        });
     }
+    return before - size();
+}
+
+void SetValue::pop(std::span<const uint64_t> places, const Popped& popped) {
+    if (paged_ == nullptr) {
+        walk_places(places, popped);
+        return erase_places(places);
+    }
+    if (paged_->is_worth_a_sweep(places.size())) return sweep_places(places, popped);
+    std::vector<std::string> members;
+    walk_places(places, [&](std::string_view member) { popped(members.emplace_back(member)); });
+    for (const std::string& member : members) erase(member);
+}
+
+void SetValue::sweep_places(std::span<const uint64_t> places, const Popped& popped) {
+    ElementJournal* const journal = paged_->pages().journal;
+    uint64_t place = 0;
+    paged_->erase_if([&](std::string_view member) {
+        if (places.empty() || place++ != places.front()) return false;
+        places = places.subspan(1);
+        popped(member);
+        if (journal != nullptr) journal->erase(member);
+        return true;
+    });
+    if (!places.empty()) paged_->pages().throw_damaged();
+}
+
+/// For a set that isn't in pages.
+void SetValue::erase_places(std::span<const uint64_t> places) {
     flush_pending();
     if (places.empty()) return;
     char* const all = bytes_.writable();

@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -63,8 +64,12 @@ class SetValue {
     /// True when it's new.
     bool add(std::string_view member, const SetLimits& limits);
     bool erase(std::string_view member);
-    /// Removes the members at these ascending positions of walk().
-    void erase_places(std::span<const uint64_t> places);
+    /// Returns how many of the members were there. They are no views into this value.
+    size_t erase_all(std::span<const std::string_view> members);
+    /// Removes the members at these ascending positions of walk(), or in pages as many random ones. Shows
+    /// each to `popped`.
+    using Popped = std::function<void(std::string_view)>;
+    void pop(std::span<const uint64_t> places, const Popped& popped);
 
     /// visit(std::string_view) for each, in order, until it returns false. The view lives until visit
     /// returns.
@@ -212,6 +217,8 @@ class SetValue {
     void open_pages(PageSet* pages, std::string_view record);
     bool add_in_pages(std::string_view member);
     bool erase_in_pages(std::string_view member);
+    void sweep_places(std::span<const uint64_t> places, const Popped& popped);
+    void erase_places(std::span<const uint64_t> places);
     void become_strings();
     size_t offset_of(std::string_view member);
     void append(std::string_view member);

@@ -85,6 +85,11 @@ class ColumnEdits {
         edits_[count_++] = {static_cast<uint32_t>(offset), static_cast<uint32_t>(removed),
                             static_cast<uint32_t>(added)};
     }
+    /// The upper bytes of the count are left out if they stay.
+    void add_count(size_t before, size_t after) {
+        const size_t bytes = (before ^ after) <= UINT8_MAX ? 1 : kCountBytes;
+        add(kMemberCountAt, bytes, bytes);
+    }
     std::span<const PageEdit> all() const { return {edits_.data(), count_}; }
 
   private:
@@ -107,7 +112,7 @@ void PackedZset::insert_as(const ZsetColumns& old, size_t rank, const ZsetElemen
     if (rank == 0) {
         edits.add(kMemberCountAt, kCountBytes, kCountBytes + 1);
     } else {
-        edits.add(kMemberCountAt, kCountBytes, kCountBytes);
+        edits.add_count(count, count + 1);
         edits.add(kColumnsAt + rank, 0, 1);
     }
     edits.add(end_at, 0, sizeof(End));
@@ -139,7 +144,7 @@ void PackedZset::erase_as(const ZsetColumns& old, size_t first, size_t end) {
     if (first == 0) {
         edits.add(kMemberCountAt, kCountBytes + removed, kCountBytes);
     } else {
-        edits.add(kMemberCountAt, kCountBytes, kCountBytes);
+        edits.add_count(count, count - removed);
         edits.add(kColumnsAt + first, removed, 0);
     }
     if (later == 0 && first == 0) {

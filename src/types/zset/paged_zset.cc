@@ -15,6 +15,7 @@ constexpr size_t kZsetNumbersAt = 25;
 constexpr size_t kZsetTreeAt = 33;
 constexpr size_t kPopsAhead = 8;
 constexpr size_t kBesideMember = 11;  // the bytes of a fingerprint, an end and a score of the widest kind
+constexpr size_t kUsuallyBesideMember = 7;
 
 std::string_view checked_zset(std::string_view record) {
     TORC_CHECK(record.size() == PagedZset::kRecordBytes);
@@ -305,16 +306,33 @@ void PagedZset::split(const Place& place, PackedZset& leaf, size_t kept) {
     order_.insert_after(place, second);
 }
 
+/// Removes the ranks from the hash table. Its pages have the scores, so they need no list of the members.
+void PagedZset::sweep_by_hash(size_t first, size_t end) {
+    const auto copy_at = [this](size_t rank, std::string& member) {
+        const Run run = run_at(rank);
+        const ZsetElement element = ZsetColumns(run.elements).at(rank - run.first);
+        return ZsetElement{member.assign(element.member), element.score};
+    };
+    std::string lowest_member, highest_member;
+    const ZsetElement lowest = copy_at(first, lowest_member), highest = copy_at(end - 1, highest_member);
+    members_.erase_if(
+        [&](const ZsetElement& element) { return !(element < lowest) && !(highest < element); });
+}
+
 void PagedZset::erase_ranks(size_t first, size_t end) {
+    const bool is_swept = first < end && members_.is_worth_a_sweep(end - first);
+    if (is_swept) sweep_by_hash(first, end);
     while (first < end) {
         pages_.pass();
         const Place place = order_.find(first);
-        const ZsetColumns leaf = leaf_at(place);
         const size_t here = first - place.skipped;
-        const size_t here_end = std::min(leaf.size(), end - place.skipped);
-        if (here_end - here > 1) prefetch_members(leaf, here, here_end);
-        for (size_t rank = here; rank < here_end; ++rank)
-            erase_by_hash(leaf.member_at(rank), MemberHash(leaf.member_at(rank)));
+        const size_t here_end = std::min<size_t>(place.leaf.count, end - place.skipped);
+        if (!is_swept) {
+            const ZsetColumns leaf = leaf_at(place);
+            if (here_end - here > 1) prefetch_members(leaf, here, here_end);
+            for (size_t rank = here; rank < here_end; ++rank)
+                erase_by_hash(leaf.member_at(rank), MemberHash(leaf.member_at(rank)));
+        }
         erase_in_leaf(place, here, here_end);
         end -= here_end - here;
     }
@@ -386,7 +404,8 @@ void PagedZset::fill(const std::vector<ZsetElement>& elements) {
         write_leaf(child.page, std::span(elements).subspan(first, next - first));
         order_.push_back(child);
     }
-    for (const ZsetElement& element : elements) add_by_hash(element);
+    members_.fill(std::span(elements),
+                  [](const ZsetElement& element) { return element.member.size() + kUsuallyBesideMember; });
 }
 
 void PagedZset::add_by_hash(const ZsetElement& element) {

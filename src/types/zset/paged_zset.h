@@ -109,7 +109,11 @@ class PagedZset final : public ReusedMemory<PagedZset> {
             for (size_t i = 0; i < columns.size(); ++i) visit(columns.at(i));
         }
         static std::string_view name_of(const ZsetElement& element) { return element.member; }
-        void add_element(const ZsetElement& element) { added.push_back(element); }
+        void add_element(const ZsetElement& element) {
+            constexpr size_t kUsualElements = 32;
+            if (added.empty()) added.reserve(kUsualElements);
+            added.push_back(element);
+        }
         void take_added();
 
         PackedZset elements;
@@ -139,6 +143,7 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     void prefetch_pops(bool highest) const;
     void add_by_hash(const ZsetElement& element);
     std::optional<double> erase_by_hash(std::string_view member, MemberHash hash);
+    void sweep_by_hash(size_t first, size_t end);
     void write_leaf(PageNumber page, std::span<const ZsetElement> elements);
     void add_in_order(const Printed& element);
     void add_to_leaf(const Place& place, const Printed& element);

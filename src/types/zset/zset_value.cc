@@ -147,6 +147,25 @@ bool ZsetValue::erase(std::string_view member) {
     return true;
 }
 
+size_t ZsetValue::erase_all(std::span<const std::string_view> members) {
+    const size_t before = count_;
+    // After the first member that begins no range, the search for more would mostly be in vain.
+    for (size_t length = SIZE_MAX; length > 1 && members.size() > 1; members = members.subspan(length)) {
+        const auto first = rank(members[0]);
+        if (!first) break;
+        length = 0;
+        walk_while(*first, std::min(*first + members.size(), count_), false,
+                   [&](std::string_view member, double) {
+                       const bool is_next = member == members[length];
+                       length += is_next ? 1 : 0;
+                       return is_next;
+                   });
+        erase_ranks(*first, *first + length);
+    }
+    for (const std::string_view member : members) erase(member);
+    return before - count_;
+}
+
 void ZsetValue::pop(bool highest, const Popped& popped) {
     const auto told = [&](const ZsetElement& element) {
         journal_->erase(element.member);

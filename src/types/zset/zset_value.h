@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -105,6 +106,9 @@ class ZsetValue {
     }
     /// False when it isn't there.
     bool erase(std::string_view member);
+    /// Returns how many of the members were there. Those that follow each other in the set's order are
+    /// removed as a range. They are no views into this value.
+    size_t erase_all(std::span<const std::string_view> members);
     using Popped = std::function<void(const ZsetElement&)>;
     /// Shows the lowest or the highest element to `popped`, and removes it. There must be one.
     void pop(bool highest, const Popped& popped);

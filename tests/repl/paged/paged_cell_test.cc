@@ -125,6 +125,55 @@ TEST(PagedHash, ASingleLargeFieldMovesIntoPagesOnceItHasAnExpiry) {
     expect_same(paged.whole(), expiring);
 }
 
+/// Removes 1,500 of 2,000 elements, which is enough for a sweep of all pages.
+template <class Remove>
+void expect_same_after_removal(ValueType type, const Remove& remove) {
+    std::vector<std::string> names(2000);
+    std::vector<Element> elements;
+    for (size_t i = 0; i < names.size(); ++i) {
+        const uint64_t number = type == ValueType::zset
+                                    ? std::bit_cast<uint64_t>(static_cast<double>(i - i % 3))
+                                    : static_cast<uint64_t>(kNoExpiry);
+        elements.push_back({names[i] = "name:" + std::to_string(10'000 + i), {}, number});
+    }
+    std::string before, after;
+    write_record(before, {}, {1, 1}, type, record_of_elements(type, elements, true), kNoExpiry);
+    elements.erase(elements.begin() + 100, elements.begin() + 1600);
+    write_record(after, before, {1, 2}, type, record_of_elements(type, elements, true), kNoExpiry);
+
+    PagedCopy writer(before), replica(before);
+    const std::vector<std::string_view> gone(names.begin() + 100, names.begin() + 1600);
+    const std::string delta = writer.write(
+        {1, 2}, [&](std::string_view record, PageSet* pages) { return remove(record, pages, gone); });
+    EXPECT_EQ(view_of(writer.head).digest(), view_of(after).digest());
+    EXPECT_FALSE(replica.take(delta.substr(0, delta.size() - 1)));
+    Rng rng(1);
+    replica.pages.cool_some(rng);
+    ASSERT_TRUE(replica.take(delta));
+    replica.pages.warm();
+    expect_same(replica.whole(), after);
+    expect_same(writer.whole(), after);
+}
+
+TEST(PagedRemovals, ManyElementsGoFromBothCopiesWithTheirDots) {
+    const auto erase_all = [](auto value, std::span<const std::string_view> names) {
+        EXPECT_EQ(value.erase_all(names), names.size());
+        return std::string(value.bytes());
+    };
+    expect_same_after_removal(ValueType::zset,
+                              [&](std::string_view record, PageSet* pages, const auto& names) {
+                                  return erase_all(ZsetValue(record, pages), names);
+                              });
+    expect_same_after_removal(ValueType::set,
+                              [&](std::string_view record, PageSet* pages, const auto& names) {
+                                  return erase_all(SetValue(record, pages), names);
+                              });
+    expect_same_after_removal(ValueType::hash,
+                              [&](std::string_view record, PageSet* pages, const auto& names) {
+                                  return erase_all(HashValue(record, 0, pages), names);
+                              });
+}
+
 TEST(PagedString, WritesAndTheirDeltasComeToWhatAWholeCellDoes) {
     std::string value(5000, 'x'), whole, next;
     write_value(whole, {}, {1, 1}, value, kNoExpiry);

@@ -144,6 +144,79 @@ TEST(HashedPages, ElementsThatComeAndGoInTheOrderOfAScanMakeNoHugePage) {
     EXPECT_LT(fullest, names.size() / 10);
 }
 
+using Fields = std::map<std::string, std::string>;
+
+/// Every fiftieth value is larger than a page should be.
+Fields fill_numbered(Subject& subject, unsigned count) {
+    Fields model;
+    for (unsigned i = 0; i < count; ++i)
+        model[std::to_string(i)] = std::string(i % 50 == 0 ? 200 : i % 9, 'v');
+    std::vector<HashField> fields;
+    for (const auto& [name, value] : model) fields.push_back({name, value});
+    subject.run([&](Pages& hash) {
+        hash.fill(std::span<const HashField>(fields),
+                  [](const HashField& field) { return FieldEntry::size_of(field, false); });
+    });
+    return model;
+}
+
+/// The record must count the elements and the pages, and weigh nothing but a header once they are gone.
+void expect_fields(Subject subject, const Fields& model) {
+    subject.run([&](Pages& hash) {
+        EXPECT_EQ(contents(hash), model);
+        EXPECT_EQ(hash.size(), model.size());
+        EXPECT_EQ(hash.state().pages, subject.pages.size());
+        EXPECT_LE(hash.state().weight, hash.state().pages * kPageBytes);
+    });
+    subject.run([&](Pages& hash) {
+        for (const auto& field : model)
+            ASSERT_TRUE(hash.change(field.first, [&](FieldPage& page) { return page.erase(field.first); }));
+        EXPECT_EQ(hash.state().weight, FieldPage({}).bytes().size());
+    });
+}
+
+TEST(HashedPages, AreFilledAtOnce) {
+    for (const unsigned count : {0U, 1U, 7U, 3000U}) {
+        Subject subject;
+        const Fields model = fill_numbered(subject, count);
+        expect_fields(subject, model);
+    }
+}
+
+TEST(HashedPages, ASweepRemovesTheNamedElementsAndJoinsWhatIsLeft) {
+    for (const unsigned kept_of_100 : {50U, 1U, 0U}) {
+        Rng random(kept_of_100);
+        Subject subject;
+        Fields model = fill_numbered(subject, 3000), gone, shown;
+        const size_t pages_before = subject.pages.size();
+        for (const auto& field : model)
+            if (random.below(100) >= kept_of_100) gone.insert(field);
+        std::vector<std::string_view> names = {"absent", gone.begin()->first};
+        for (const auto& field : gone) names.emplace_back(field.first);
+        subject.pages.cool_some(random);
+        subject.run([&](Pages& hash) {
+            shown.clear();
+            hash.erase_all(names, [&](size_t index, const HashField& field) {
+                EXPECT_EQ(std::ranges::find(names, field.name) - names.begin(), index);
+                EXPECT_TRUE(shown.emplace(field.name, field.value).second);
+            });
+        });
+        EXPECT_EQ(shown, gone);
+        std::erase_if(model, [&](const auto& field) { return gone.contains(field.first); });
+        expect_fields(subject, model);
+        EXPECT_EQ(subject.pages.size() < pages_before / 4, kept_of_100 < 50);
+    }
+}
+
+TEST(HashedPages, ASweepThatRemovesNothingChangesNoPage) {
+    Subject subject;
+    fill_numbered(subject, 500);
+    Pages hash(subject.pages, subject.record, 100 * kPageBytes);  // now it is due for many joins
+    hash.erase_if([](const HashField&) { return false; });
+    EXPECT_EQ(subject.pages.changed_bytes(), 0U);
+    EXPECT_EQ(hash.record(0), subject.record);
+}
+
 TEST(HashedPages, ChooseFairly) {
     Subject subject;
     constexpr unsigned kFields = 300, kDraws = 60'000;

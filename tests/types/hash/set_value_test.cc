@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "base/random/rng.h"
+#include "tests/types/map_pages.h"
+#include "types/random_places.h"
 
 namespace torc {
 namespace {
@@ -133,8 +135,8 @@ TEST(SetValueTest, PlacesAreThoseOfTheWalk) {
     numbers.walk_places(places, [&](std::string_view member) { seen += member; });
     words.walk_places(places, [&](std::string_view member) { seen += member; });
     EXPECT_EQ(seen, "4112addb");
-    numbers.erase_places(std::vector<uint64_t>{0, 2});
-    words.erase_places(std::vector<uint64_t>{1, 2, 3});
+    numbers.pop(std::vector<uint64_t>{0, 2}, [](std::string_view) {});
+    words.pop(std::vector<uint64_t>{1, 2, 3}, [](std::string_view) {});
     EXPECT_EQ(text(numbers), "2 4 ");
     EXPECT_EQ(text(words), "d ");
     EXPECT_EQ(words.size(), 1u);
@@ -150,6 +152,31 @@ TEST(SetValueTest, ScanGoesOnWhenIntegersHaveBecomeStrings) {
     set.add("word", kLimits);
     while (cursor != 0) cursor = set.scan(cursor, 100, note);
     for (int i = 0; i < 2000; ++i) EXPECT_TRUE(seen.contains(std::to_string(i * 7)));
+}
+
+TEST(SetValueTest, ManyMembersLeaveItsPagesAtOnce) {
+    for (const std::string prefix : {"", "member:"}) {
+        MapPages pages;
+        SetValue set;
+        std::set<std::string> model;
+        for (int i = 0; i < 3000; ++i) set.add(*model.insert(prefix + std::to_string(i)).first, kLimits);
+        set.move_to_pages(pages);
+
+        const std::vector<std::string> first(model.begin(), std::next(model.begin(), 1000));
+        std::vector<std::string_view> gone(first.begin(), first.end());
+        gone.insert(gone.end(), {"absent", first[0]});
+        EXPECT_EQ(set.erase_all(gone), first.size());
+        for (const std::string& member : first) model.erase(member);
+        for (const size_t count : {3, 1500}) {
+            Rng rng(count);
+            const size_t left = model.size() - count;
+            set.pop(distinct_places(rng, set.size(), count),
+                    [&](std::string_view member) { EXPECT_EQ(model.erase(std::string(member)), 1U); });
+            EXPECT_EQ(model.size(), left);
+            EXPECT_EQ(set.size(), left);
+        }
+        for (const std::string& member : model) EXPECT_TRUE(set.contains(member)) << member;
+    }
 }
 
 }  // namespace

@@ -143,6 +143,30 @@ TEST(PagedZset, DoesWhatAModelDoes) {
     }
 }
 
+TEST(PagedZset, LosesALongRangeAndNothingBesideIt) {
+    for (uint64_t seed = 1; seed <= 8; ++seed) {
+        Rng random(seed);
+        Subject subject;
+        Model model;
+        for (int i = 0; i < 1000; ++i) model["m" + std::to_string(i)] = random_score(random, seed);
+        subject.run([&](PagedZset& zset) {
+            for (const auto& [member, score] : model) zset.put(member, score);
+        });
+        auto sorted = in_order(model);
+        const size_t first = seed > 4 ? 0 : random.below(200),
+                     end = seed == 8 ? 1000 : 1000 - random.below(200);
+        subject.pages.cool_some(random);
+        subject.run([&](PagedZset& zset) { zset.erase_ranks(first, end); });
+        subject.run([&](PagedZset& zset) {
+            for (size_t rank = 0; rank < sorted.size(); ++rank)
+                ASSERT_EQ(zset.score(sorted[rank].second).has_value(), rank < first || rank >= end) << rank;
+        });
+        sorted.erase(sorted.begin() + static_cast<ptrdiff_t>(first),
+                     sorted.begin() + static_cast<ptrdiff_t>(end));
+        subject.run([&](PagedZset& zset) { EXPECT_EQ(contents(zset), sorted); });
+    }
+}
+
 TEST(PagedZset, IsFilledAndScanned) {
     std::vector<std::string> names;
     for (int i = 0; i < 1000; ++i) names.push_back(std::to_string(i));

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "base/random/rng.h"
+#include "tests/types/map_pages.h"
 
 namespace torc {
 namespace {
@@ -173,6 +174,23 @@ TEST(ZsetValue, ScansWhileItChanges) {
     } while (cursor != 0);
     for (int i = 0; i < 1000; ++i) EXPECT_TRUE(seen.contains(names[i])) << names[i];
     EXPECT_LT(steps, 600u);
+}
+
+TEST(ZsetValueInPages, RemovesRunsOfNeighboursAndSingleMembers) {
+    MapPages pages;
+    ZsetValue value;
+    Model model;
+    std::vector<std::string> names;
+    for (int i = 0; i < 1000; ++i)
+        value.put(names.emplace_back(std::to_string(i)), model[std::to_string(i)] = i);
+    value.move_to_pages(pages);
+    std::vector<std::string_view> gone(names.begin() + 900, names.end());
+    gone.insert(gone.end(), names.begin() + 100, names.begin() + 600);
+    gone.insert(gone.end(), {"7", "100", "absent", "3", "4", "7"});
+    EXPECT_EQ(value.erase_all(gone), 603U);
+    for (const std::string_view member : gone) model.erase(std::string(member));
+    expect_same(value, model);
+    EXPECT_EQ(value.erase_all(gone), 0U);
 }
 
 }  // namespace
