@@ -175,11 +175,14 @@ foreach(folder base tls resp client types rdb import export tools verify script 
   if(folder STREQUAL "sim")
     set(timeout 1800)  # the longest suite starts first
   endif()
+  if(NOT TORC_TEST_BUILD STREQUAL "asan")
+    set(shards 1)  # the simulator's tests take half an hour only under ASan
+  endif()
   set(always_asan "")
   if(folder IN_LIST always_asan_folders)
     set(always_asan ALWAYS_ASAN)
   endif()
-  torc_test(${always_asan} NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 ${short_models}
+  torc_sharded_test(${shards} ${always_asan} NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 ${short_models}
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 torc_test(NAME unit.slow_share LABELS unit TIMEOUT 300 ${short_models}

@@ -12,6 +12,8 @@
 namespace torc {
 namespace {
 
+constexpr uint8_t kForHandoffBit = 0x80;  // of an exchange
+
 /// In the epoch of a frame's head.
 constexpr uint64_t kHasLsnsBit = uint64_t{1} << 63;
 constexpr size_t kForwardHead = 35;  // of the body, before its commands
@@ -294,7 +296,8 @@ void append_message(std::string& frame, const ExchangeMessage& message, bool rep
     if (reply)
         return append_simple(frame, BusKind::exchange_reply, message.op, static_cast<uint8_t>(message.status),
                              message.bytes);
-    append_simple(frame, BusKind::exchange, message.op, message.least == kAllOwners ? 0 : message.least,
+    const uint8_t least = message.least == kAllOwners ? 0 : message.least;
+    append_simple(frame, BusKind::exchange, message.op, least | (message.is_for_handoff ? kForHandoffBit : 0),
                   message.bytes);
 }
 
@@ -452,7 +455,8 @@ std::optional<ExchangeMessage> decode_exchange(std::string_view body) {
     WireReader reader(body);
     ExchangeMessage message;
     message.op = reader.u64();
-    const uint8_t least = reader.u8();
+    const uint8_t bits = reader.u8(), least = bits & ~kForHandoffBit;
+    message.is_for_handoff = (bits & kForHandoffBit) != 0;
     if (!reader.ok() || least > kMaxReplicationFactor) return std::nullopt;
     if (least != 0) message.least = least;
     message.bytes = reader.rest();

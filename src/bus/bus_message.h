@@ -190,6 +190,8 @@ struct ExchangeMessage {  // and its reply
     std::string_view bytes;
     /// Of a request: only keys with so many copies or more are compared (shared_copy.h).
     Copies least = kAllOwners;
+    /// A request sets it if its sender only asks which keys it may drop. That sender need not be a member.
+    bool is_for_handoff = false;
 };
 struct SessionEnd {
     uint64_t session = 0;

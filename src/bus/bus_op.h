@@ -25,6 +25,8 @@ class BusOp {
     virtual bool on_peer_lost(NodeId) { return false; }
     /// Now and then while it waits, for hedging.
     virtual bool on_tick(int64_t /*now_ms*/) { return false; }
+    /// Called as node/peers/background_steps.h was asked to.
+    virtual bool on_step() { return false; }
     virtual bool on_deadline() { return true; }
     /// Rounds of early reaping wait for such an op, so it has to end by its deadline.
     virtual bool may_hold_cells() const { return true; }

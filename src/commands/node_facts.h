@@ -106,6 +106,7 @@ struct TrafficFacts {
     double input_kbps = 0, output_kbps = 0;
     uint64_t expired_keys = 0, expired_fields = 0, evicted_keys = 0, unloaded_keys = 0, evicted_clients = 0;
     uint64_t expire_cycle_ms = 0;
+    uint64_t longest_turn_ns = 0;  // of any I/O thread's event loop
     uint64_t query_buffer_limit_disconnections = 0, output_buffer_limit_disconnections = 0;
     uint64_t hits = 0, misses = 0;
     uint64_t eviction_exceeded_ms = 0, eviction_exceeding_ms = 0;  // over the limit: in all, and now

@@ -107,6 +107,35 @@ Result<uint64_t> KeyCursor::walk_bucket(uint64_t position, const Visit& visit) c
     return position;
 }
 
+std::unique_lock<ShardLock> KeyCursor::lock_bucket(uint64_t position) const {
+    std::unique_lock lock(store_->shard_lock(Store::scan_shard(position)));
+    if (store_->scan_would_block(db_, position)) {
+        lock.unlock();  // commands shouldn't wait for this read
+        store_->read_ahead_of_scan(db_, position, 1);
+        lock.lock();
+    }
+    return lock;
+}
+
+Result<uint64_t> KeyCursor::walk_buckets(uint64_t position, const Visit& visit) const {
+    constexpr unsigned kMaxSteps = 32;
+    constexpr size_t kMaxBytes = 32 << 10, kGuessedBytes = 1024;
+    size_t bytes = 0;
+    const Visit counting = [&](const WalkedKey& key) {
+        bytes += key.has_name() ? key.key.size() + key.value.size() : kGuessedBytes;
+        visit(key);
+    };
+    const ShardId shard = Store::scan_shard(position);
+    for (unsigned steps = 1;; ++steps) {
+        const auto next = walk_bucket(position, counting);
+        if (!next) return next;
+        position = *next;
+        if (position == 0 || Store::scan_shard(position) != shard) return 0;
+        if (steps == kMaxSteps || bytes >= kMaxBytes || store_->scan_would_block(db_, position))
+            return position;
+    }
+}
+
 Result<void> KeyCursor::walk_hash(SlotId slot, uint64_t hash, const Visit& visit) const {
     return walk_entries([&](auto on_entry) { store_->match_hash(db_, slot, hash, on_entry); }, visit);
 }
@@ -117,12 +146,12 @@ Result<void> KeyCursor::walk_random(ShardId shard, uint64_t random, const Visit&
     return walk_entries([&](auto on_entry) { on_entry(drawn.record, drawn.address); }, visit);
 }
 
-void KeyCursor::walk_index(SlotId slot, const Visit& visit) const {
+void KeyCursor::walk_index(SlotId slot, const Visit& visit, Among among) const {
     const auto on_entry = [&](Record* record, LogAddress address) {
         visit(record != nullptr ? walked_in_memory(*record, db_)
                                 : walked_without_name(WalkedKey::State::unread, address));
     };
-    store_->walk_slot(db_, slot, on_entry, Among::index);
+    store_->walk_slot(db_, slot, on_entry, among);
 }
 
 Record* KeyCursor::load(const WalkedKey& key) const {

@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <vector>
 
@@ -48,18 +49,25 @@ class KeyCursor {
     explicit KeyCursor(Store& store, DbId db = 0, LogReads log_reads = LogReads::in_place)
         : store_(&store), db_(db), log_reads_(log_reads) {}
 
+    /// Reads the part of the table that the step at this position needs, and then waits for the shard's lock.
+    std::unique_lock<ShardLock> lock_bucket(uint64_t position) const;
+
     // ---- Under the shard's lock. A walk ends at the first failed read. `visit` may load or erase the key
     // that it is shown if that was read from disk, and must change nothing else.
     [[nodiscard]] Result<void> walk_slot(SlotId slot, const Visit& visit) const;
     [[nodiscard]] Result<void> walk_shard(ShardId shard, const Visit& visit) const;
     /// One step of a SCAN, as Store::scan_bucket() describes it. Returns the next position; 0 at the end.
     [[nodiscard]] Result<uint64_t> walk_bucket(uint64_t position, const Visit& visit) const;
+    /// Takes up to 32 of those steps. It stops after about 32 KB, or before a step that would read the table.
+    /// Returns 0 at the end of the position's shard.
+    [[nodiscard]] Result<uint64_t> walk_buckets(uint64_t position, const Visit& visit) const;
     /// Visits the keys that may have this hash, as Store::match_hash() finds them.
     [[nodiscard]] Result<void> walk_hash(SlotId slot, uint64_t hash, const Visit& visit) const;
     /// Visits one key, unless the shard is empty.
     [[nodiscard]] Result<void> walk_random(ShardId shard, uint64_t random, const Visit& visit) const;
     /// Visits the keys in memory, and those in the log as `unread`. It leaves out the table, and does no I/O.
-    void walk_index(SlotId slot, const Visit& visit) const;
+    /// `among` must not be Among::all.
+    void walk_index(SlotId slot, const Visit& visit, Among among = Among::index) const;
     /// Brings a sound key that is being visited into memory. Returns null if it has changed since it was
     /// read.
     Record* load(const WalkedKey& key) const;

@@ -23,7 +23,6 @@ using VisitEntry = std::function<void(Record*, LogAddress)>;
 
 constexpr unsigned kPositionShift = 64 - HashIndex::kPositionBits;  // from the index's positions to a table's
 constexpr uint64_t kEntriesPerScanStep = 4;
-constexpr unsigned kWindowsAheadOfScan = 8;
 constexpr unsigned kWindowsForRandomEntry = 4;
 
 TablePoint scan_point(DbId db, uint64_t cursor) {
@@ -115,7 +114,9 @@ void count_tables(StoreIndex& index, RecoveryReport& report) {
 void count_expiring_by_fields(StoreIndex& index, std::vector<LogAddress> hashes) {
     if (hashes.empty()) return;
     std::ranges::sort(hashes, {}, &LogAddress::units);
-    LogSnapshot(*index.segments, hashes).read(hashes, [&](size_t, const RecordHead* head) {
+    // A record that can't be read is only missing from this count. The command that needs it reports the
+    // error.
+    (void)LogSnapshot(*index.segments, hashes).read(hashes, [&](size_t, const RecordHead* head) {
         if (head != nullptr && expires_by_fields(head->type, head->value, head->expire_at_ms))
             index.where(head->db, static_cast<SlotId>(head->slot % kSlots)).part.expires_by_fields.add(1);
     });
@@ -365,6 +366,10 @@ ShardId Store::scan_shard(uint64_t cursor) {
     return shard_of(static_cast<SlotId>((cursor >> HashIndex::kPositionBits) % kSlots));
 }
 
+uint64_t Store::first_scan_cursor(ShardId shard) {
+    return cursor_of(static_cast<SlotId>(shard * kSlotsPerShard), 0);
+}
+
 uint64_t Store::scan_bucket(DbId db, uint64_t cursor, const std::function<void(Record*, LogAddress)>& visit) {
     DbSpace* const space = index_->space(db);
     if (space == nullptr || cursor >= cursor_of(kSlots - 1, HashIndex::kEndPosition)) return 0;
@@ -412,10 +417,10 @@ bool Store::scan_would_block(DbId db, uint64_t cursor) const {
     return false;
 }
 
-void Store::read_ahead_of_scan(DbId db, uint64_t cursor) const {
+void Store::read_ahead_of_scan(DbId db, uint64_t cursor, unsigned windows) const {
     const TableSet& tables = index_->tables;
     TablePoint point = scan_point(db, cursor);
-    for (unsigned windows = 0; windows < kWindowsAheadOfScan && point.slot < kSlots;) {
+    while (windows != 0 && point.slot < kSlots) {
         const auto table = tables.table(shard_of(point.slot));
         if (table == nullptr || !table->has_database(db) ||
             (table->entries(point.slot, db) == 0 && !table->is_damaged())) {
@@ -423,7 +428,7 @@ void Store::read_ahead_of_scan(DbId db, uint64_t cursor) const {
             continue;
         }
         if (!tables.windows().get(*table, point)) return;  // the walk will meet the error itself
-        ++windows;
+        --windows;
         point = after_window(*table, point);
     }
 }
@@ -432,10 +437,22 @@ void Store::walk_slot(DbId db, SlotId slot, const std::function<void(Record*, Lo
                       Among among) {
     DbSpace* const space = index_->space(db);
     if (space == nullptr) return;
-    for (uint64_t position = 0; position < HashIndex::kEndPosition;)
-        position = space->tables[slot].walk(position, [&](IndexEntry entry, HashIndex::Place) {
+    constexpr unsigned kBucketsAhead = 4;  // whose records are prefetched
+    HashIndex& table = space->tables[slot];
+    const auto prefetch = [](IndexEntry entry, HashIndex::Place) {
+        if (!entry.is_cold()) __builtin_prefetch(entry.record());
+    };
+    // Most walks go on in the next slot. Another shard's index may be freed meanwhile (invariant 19).
+    for (uint64_t hash = 0; hash < kBucketsAhead && (slot + 1U) % kSlotsPerShard != 0; ++hash)
+        space->tables[slot + 1].prefetch_bucket(hash);
+    uint64_t ahead = 0;
+    for (unsigned i = 1; i < kBucketsAhead; ++i) ahead = table.walk(ahead, prefetch);
+    for (uint64_t position = 0; position < HashIndex::kEndPosition;) {
+        ahead = table.walk(ahead, prefetch);
+        position = table.walk(position, [&](IndexEntry entry, HashIndex::Place) {
             visit_entry(*index_, slot, entry, among, visit);
         });
+    }
     if (among == Among::all && index_->has_table_run(db, slot))
         walk_table(*index_, TableRange::of_run(slot, db), visit);
 }
@@ -691,6 +708,10 @@ Result<bool> Store::merge_step(bool is_disk_short) {
     if (merger.damage_step(index_->logging())) return true;
     if (!index_->logging()) return false;
     return merger.merge_step(conditions);
+}
+
+bool Store::help_merge() {
+    return is_loaded_.load(std::memory_order_acquire) && merger_->help();
 }
 
 Result<void> Store::merge_all(bool unloads) {

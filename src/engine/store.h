@@ -50,9 +50,11 @@ class Store final : public RecordStore {
     uint64_t scan_bucket(DbId db, uint64_t cursor, const std::function<void(Record*, LogAddress)>& visit);
     /// Whether scan_bucket() would read a table from disk. Shard locked.
     bool scan_would_block(DbId db, uint64_t cursor) const;
-    /// Reads what scan_bucket() needs at the cursor and some way beyond into a small cache. Any thread, no lock.
-    void read_ahead_of_scan(DbId db, uint64_t cursor) const;
+    /// Reads what scan_bucket() needs from the cursor on into a small cache, in windows of about 16 KB. Any
+    /// thread, no lock.
+    void read_ahead_of_scan(DbId db, uint64_t cursor, unsigned windows = 8) const;
     static ShardId scan_shard(uint64_t cursor);
+    static uint64_t first_scan_cursor(ShardId shard);
     /// All entries of one slot, its shard locked. Record is null for a cold key. Nothing may change meanwhile.
     /// A part of a table that can't be read shows as one address, for which read() gives the reason.
     void walk_slot(DbId db, SlotId slot, const std::function<void(Record*, LogAddress)>& visit,
@@ -173,6 +175,10 @@ class Store final : public RecordStore {
     /// Does a few milliseconds of counting after a start, or of a merge that is due. Returns false when there is
     /// nothing to do now. `is_disk_short`: merges that free disk space shouldn't be put off. Blocks on the disk.
     Result<bool> merge_step(bool is_disk_short);
+    /// Does a few milliseconds of the merges that merge_step() has planned, and leaves it to report their
+    /// errors. Returns false when none has work for another thread. Any number of threads. Blocks on the
+    /// disk.
+    bool help_merge();
     /// Merges every shard that has changed, whatever the setting, and unloads the records if `unloads`. For tests.
     Result<void> merge_all(bool unloads);
     /// Writers should wait, because the index grows faster than merges shrink it. Any thread, no lock.

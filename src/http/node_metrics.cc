@@ -77,6 +77,9 @@ constexpr MetricRow<MetricSource> kNodeRows[] = {
      [](const MetricSource& from) { return as_double(from.facts.traffic.evicted_keys); }},
     {"torc_unloaded_values_total", Kind::counter, "Values moved out of memory and kept on disk only.",
      [](const MetricSource& from) { return as_double(from.facts.traffic.unloaded_keys); }},
+    {"torc_event_loop_max_duration_seconds", Kind::gauge,
+     "The longest iteration of an I/O thread's event loop since CONFIG RESETSTAT.",
+     [](const MetricSource& from) { return as_double(from.facts.traffic.longest_turn_ns) / 1e9; }},
     {"torc_slow_log_entries", Kind::gauge, "Entries of SLOWLOG.",
      [](const MetricSource& from) { return as_double(from.node.slow_log().size()); }},
     // ---- memory

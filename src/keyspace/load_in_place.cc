@@ -4,11 +4,11 @@
 
 namespace torc {
 
-bool load_in_place(Store& store, SpaceId physical, const KeyRef& key) {
+bool load_in_place(Store& store, SpaceId physical, const KeyRef& key, KeptBlocks* kept) {
     std::vector<LogAddress> not_these;  // other keys' records with the same hash bits
     for (Lookup found = store.lookup(physical, key); found.state == Lookup::State::cold;
          found = store.lookup_except(physical, key, not_these)) {
-        const Result<StoredRecord> stored = store.read(physical, key, found.address);
+        const Result<StoredRecord> stored = store.read(physical, key, found.address, true, kept);
         if (!stored) return false;
         if (store.install(physical, key, found.address, *stored)) {
             store.unpin(physical, key);
@@ -43,11 +43,11 @@ bool is_stored(Store& store, SpaceId physical, const KeyRef& key) {
     }
 }
 
-std::optional<std::string> copy_of_value(Store& store, SpaceId space, const KeyRef& key) {
+std::optional<std::string> copy_of_value(Store& store, SpaceId space, const KeyRef& key, KeptBlocks* kept) {
     std::vector<LogAddress> not_these;
     Lookup found = store.lookup(space, key);
     for (; found.state == Lookup::State::cold; found = store.lookup_except(space, key, not_these)) {
-        const Result<StoredRecord> stored = store.read(space, key, found.address);
+        const Result<StoredRecord> stored = store.read(space, key, found.address, true, kept);
         if (stored && stored->key == key.bytes && !stored->value_damaged) return std::string(stored->value);
         not_these.push_back(found.address);
     }

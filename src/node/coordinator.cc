@@ -40,7 +40,7 @@ Coordinator::Coordinator(WorkerCore& worker)
           worker, peers_, groups_, rules_, packer_, forwarder_, leaderless_, make_executor_})),
       transactions_(std::make_unique<TransactionLayer>(worker, peers_, rules_, forwarder_, leaderless_)),
       router_(peers_, rules_, leaderless_, linearizable_->router(), transactions_->router()),
-      server_(peers_, sync_, make_executor_, worker.node.renamed) {
+      server_(peers_, sync_.exchanges(), make_executor_, worker.node.renamed) {
     cells_.page_later = [this](std::string_view key) { page_whole_in_background(peers_, key); };
     cells_.on_use = [this](const KeyRef& key) { peers_.uses.on_use(key); };
     cells_.size_limits = &peers_.links.size_limits();
@@ -104,7 +104,8 @@ void Coordinator::end_turn() {
         peers_.ops.expire(peers_.ops.tick(peers_.fencing.pauses()));
     if (GroupDriver* const driver = groups_.driver()) driver->end_turn();
     (void)uncommitted_events_.release();
-    sync_.backer_fetch().end_turn();
+    sync_.end_turn();
+    peers_.steps.end_turn();
     evictor_.run();
     server_.sessions().wake_paced();
     if (std::exchange(has_new_acks_, false)) worker_.end_replica_waits();
@@ -160,10 +161,12 @@ void Coordinator::on_timer() {
     server_.sessions().on_timer();
     const int64_t due_soon_ms = peers_.local.wall_ms() + peers_.clock.request_timeout_ms() * 3 / 4;
     if (server_.sessions().has_moving_backlog(due_soon_ms)) peers_.cluster.loops.note_backlog();
+    if (peers_.executors.has_moving_fetch()) peers_.cluster.loops.note_backlog();
     // CLIENT PAUSE holds the requests of peers too, which must wait and not time out.
     if (worker_.node.pause.holds(true, worker_.now_ms)) peers_.cluster.loops.note_backlog();
     peers_.runner.on_timer();
     peers_.ops.expire(due);
+    peers_.steps.on_timer();
     sync_.on_timer();
 }
 

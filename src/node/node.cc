@@ -248,6 +248,11 @@ int64_t Node::maintenance_step() {
     return wait_us;
 }
 
+bool Node::help_merge() {
+    const WatchedDisk::BackgroundWork background;
+    return !loading() && core_->store->help_merge();
+}
+
 int64_t Node::memory_step() {
     return parts_->resident_limit.step(static_cast<uint64_t>(core_->config.live.maxmemory_bytes.load()));
 }

@@ -64,6 +64,9 @@ class Node {
     int64_t maintenance_step();
     /// Called on any thread when maintenance_step() has something to do at once (a backup).
     void on_maintenance_wanted(std::function<void()> wanted);
+    /// One bounded step of the table merges that maintenance_step() has planned; false when they have no work
+    /// for another thread. Unlike the other steps it is optional, and any number may run at once.
+    bool help_merge();
     /// One bounded step of bringing values into RAM after a start; false when done.
     bool warm_step();
     /// One bounded step of keeping the resident set small (base/memory/resident_limit.h); it never waits for the disk.

@@ -58,6 +58,7 @@ TrafficFacts NodeFaces::sums() const {
             sums.evicted_keys += worker->counters.evicted.load();
             sums.reads += worker->traffic.reads.load();
             sums.writes += worker->traffic.writes.load();
+            sums.longest_turn_ns = std::max(sums.longest_turn_ns, worker->longest_turn_ns.load());
         }
     }
     const StoreStats store = node_.store->stats();
@@ -369,6 +370,10 @@ void NodeFaces::reset_stats() {
     node_.running_script.conflicts.store(0, std::memory_order_relaxed);
     usage_.reset_slots();
     node_.client_memory.reset_counts();
+    {
+        std::lock_guard guard(node_.workers_mutex);
+        for (WorkerCore* worker : node_.workers) worker->longest_turn_ns = 0;
+    }
     const TrafficFacts now = sums();
     std::lock_guard guard(mutex_);
     baseline_ = now;

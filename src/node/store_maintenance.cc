@@ -29,6 +29,8 @@ void StoreMaintenance::start(Store& store, Scrubber::Found on_damaged) {
     live_index_ = std::make_unique<StoreLiveIndex>(store);
     compaction_ = std::make_unique<Compaction>(store.segments(), store.log(), *live_index_, clock_);
     space_guard_ = std::make_unique<SpaceGuard>(store.segments(), store.log(), clock_);
+    // The log has no limit before the first look, and clients may write before the first step.
+    if (store.log_enabled()) space_guard_->look(compaction_limits(), true);
     scrubber_ = std::make_unique<Scrubber>(store.segments(), *live_index_, clock_, std::move(on_damaged));
     scrubber_->add_tables({[&store](ShardId shard) { return store.table_reader(shard); },
                            [&store](ShardId shard) { store.rewrite_table_soon(shard); }});

@@ -329,6 +329,10 @@ void Worker::begin_turn() {
 void Worker::end_turn() {
     impl_->end_turn();
 }
+void Worker::note_turn(uint64_t duration_ns) {
+    if (duration_ns > impl_->longest_turn_ns.load(std::memory_order_relaxed))
+        impl_->longest_turn_ns.store(duration_ns, std::memory_order_relaxed);
+}
 void Worker::on_timer() {
     impl_->on_timer();
     impl_->fields.on_timer();

@@ -24,6 +24,8 @@ class Worker {
 
     void begin_turn();
     void end_turn();
+    /// Tells how long the loop's last turn took, with the sending of its replies. INFO shows the longest.
+    void note_turn(uint64_t duration_ns);
     /// Before the loop sleeps and after it woke, so that others needn't wait for this thread to free memory.
     void going_idle();
     void back_from_idle();

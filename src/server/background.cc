@@ -1,10 +1,16 @@
 #include "server/background.h"
 
+#include <pthread.h>
+
 #include <chrono>
+#include <ctime>
+#include <vector>
 
 #include "base/config/config.h"
 #include "base/io/log.h"
+#include "base/io/thread_scheduling.h"
 #include "base/memory/allocator.h"
+#include "base/memory/machine_limits.h"
 #include "node/node.h"
 #include "server/io/thread_name.h"
 
@@ -13,6 +19,21 @@ namespace {
 
 constexpr std::chrono::seconds kSyncRhythm{1};
 constexpr std::chrono::milliseconds kMachineMemoryInterval{250};
+
+/// A thread that has ended no longer counts.
+std::function<int64_t()> cpu_meter_of(std::span<std::thread> threads) {
+    std::vector<clockid_t> clocks;
+    for (std::thread& thread : threads)
+        if (clockid_t clock{}; ::pthread_getcpuclockid(thread.native_handle(), &clock) == 0)
+            clocks.push_back(clock);
+    return [clocks] {
+        int64_t sum_ns = 0;
+        for (const clockid_t clock : clocks)
+            if (timespec used{}; ::clock_gettime(clock, &used) == 0)
+                sum_ns += used.tv_sec * 1'000'000'000 + used.tv_nsec;
+        return sum_ns;
+    };
+}
 
 }  // namespace
 
@@ -41,7 +62,11 @@ Background::~Background() {
     node_.on_maintenance_wanted([] {});
 }
 
-void Background::start() {
+void Background::start(std::span<std::thread> io_threads) {
+    merge_pool_.emplace(MergePool::Load{.processors = static_cast<unsigned>(usable_processors()),
+                                        .io_threads = static_cast<unsigned>(io_threads.size()),
+                                        .io_cpu_ns = cpu_meter_of(io_threads)},
+                        system_clock(), [this] { return node_.help_merge(); });
     loader_ = std::thread([this] { load_and_warm(); });
 }
 
@@ -52,6 +77,7 @@ void Background::stop() {
     }
     changed_.notify_all();
     stopped_.notify_all();
+    if (merge_pool_) merge_pool_->stop();
     // The loader starts the others, so it is joined first.
     for (std::thread* thread : {&loader_, &sync_, &maintenance_, &memory_}) {
         if (thread->joinable()) thread->join();
@@ -101,7 +127,11 @@ void Background::sync_on_time() {
 
 void Background::maintain() {
     name_this_thread("torc-maintain");
-    while (pause(std::chrono::microseconds(node_.maintenance_step()))) {
+    schedule_behind_clients();
+    for (;;) {
+        const int64_t rest_us = node_.maintenance_step();
+        if (rest_us == 0) merge_pool_->offer_help();
+        if (!pause(std::chrono::microseconds(rest_us))) return;
     }
 }
 
@@ -116,6 +146,7 @@ void Background::follow_machine_memory() {
 
 void Background::limit_memory() {
     name_this_thread("torc-memory");
+    schedule_behind_clients();
     free_without_cache();
     for (std::chrono::steady_clock::time_point next_update;;) {
         if (const auto now = std::chrono::steady_clock::now(); now >= next_update) {

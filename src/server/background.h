@@ -3,6 +3,7 @@
 //   loader       Node::load() once, then warm_step() until every value that fits is in RAM
 //   sync         Node::sync_step() once a second, and at once when a reply waits for a sync
 //   maintenance  Node::maintenance_step() again and again, resting for as long as each step says
+//   merge        a pool (merge_pool.h): Node::help_merge() while the maintenance thread doesn't rest
 //   memory       Node::memory_step() likewise; it also keeps the automatic memory limit current
 //
 // All but the loader begin when loading has ended.
@@ -12,10 +13,13 @@
 #include <condition_variable>
 #include <functional>
 #include <mutex>
+#include <optional>
+#include <span>
 #include <thread>
 
 #include "base/memory/automatic_limit.h"
 #include "base/result.h"
+#include "server/merge_pool.h"
 
 namespace torc {
 
@@ -30,7 +34,8 @@ class Background {
     Background(const Background&) = delete;
     Background& operator=(const Background&) = delete;
 
-    void start();
+    /// `io_threads` must be running. Merges get more threads while those leave processors idle.
+    void start(std::span<std::thread> io_threads = {});
     /// Ends the threads after the step each is in. Node::load() can't be cut short: call this only when it
     /// has ended, or is about to.
     void stop();
@@ -53,6 +58,7 @@ class Background {
     bool stopping_ = false;
     bool sync_wanted_ = false;
     bool maintenance_wanted_ = false;
+    std::optional<MergePool> merge_pool_;
     std::thread loader_, sync_, maintenance_, memory_;
 };
 

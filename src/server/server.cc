@@ -228,6 +228,9 @@ void Server::await_doors() {
     const bool may_load_soon = node_->loading() && !load_failed_ &&
                                system_clock().monotonic_ns() - load_began_ns_ < kShortLoadNs;
     if (doors_open_ && !may_load_soon && !awaits_recall()) {
+        std::vector<const Poller*> pollers;
+        for (const auto& loop : loops_) pollers.push_back(&loop->poller());
+        listener_->accept_on(std::move(pollers));
         listener_->start();
         cluster_listener_->start();
         if (sentinel_loop_) sentinel_loop_->start();
@@ -377,7 +380,7 @@ int Server::run() {
     if (control_loop_) control_thread_ = std::thread([this] { control_loop_->run(); });
     if (http_loop_) http_thread_ = std::thread([this] { http_loop_->run(); });
     load_began_ns_ = system_clock().monotonic_ns();
-    background_->start();
+    background_->start(threads_);
     await_doors();
     context_.run();
     return stop();

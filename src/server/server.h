@@ -7,7 +7,7 @@
 //   torc-bus       ControlLoop: the cluster bus' port and control lane; only with cluster-enabled
 //   torc-http      HttpLoop: metrics, probes, the admin page; only with http-port
 //   torc-sentinel  SentinelLoop: answers as Redis Sentinel; only with sentinel-port
-//   torc-loader, torc-sync, torc-maintain, torc-disk    whatever blocks on the disk
+//   torc-loader, torc-sync, torc-maintain, torc-merge, torc-disk    whatever blocks on the disk
 //
 // The end comes in an order in which nothing calls into what is gone: no new connections, control loop,
 // loops, disk pool, background threads, sessions, then Node::shutdown().

@@ -137,6 +137,7 @@ Result<void> SimCluster::start(unsigned index) {
         ClusterCore& core = machine.process->cluster();
         core.pages_like_its_peers = options_.seed % 2 == 0;
         const uint64_t choice = core.pages_like_its_peers ? options_.seed / 2 : core.actor;
+        if (options_.seed % 3 != 0) core.least_compared_foreign_cells = 1;
         core.least_paged = kLeastPaged[choice % kLeastPaged.size()];
     }
     say(fmt::format("machine {} starts: node {:.8} actor {:016x}", index, node_name(machine.id),

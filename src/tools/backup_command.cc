@@ -1,9 +1,6 @@
 // torc backup: copies a server or cluster into a local directory, and lists, verifies and prunes such copies.
 #include <fmt/format.h>
-#include <sched.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -15,6 +12,7 @@
 #include <optional>
 #include <thread>
 
+#include "base/io/thread_scheduling.h"
 #include "cluster/wire/node_id.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_writer.h"
@@ -163,23 +161,6 @@ Result<int> inspect(const Options& options) {
 
 // ---- copying and pruning
 
-/// Lets a server on the same machine preempt this thread. SCHED_IDLE would do that too, but on a busy machine
-/// the backup would then never end. Failures are harmless.
-void yield_to_other_programs() {
-    constexpr int kNiceness = 10;
-    struct SchedulingAttributes {  // struct sched_attr of sched_setattr(2), which glibc lacks before 2.41
-        uint32_t size = sizeof(SchedulingAttributes), policy = SCHED_BATCH;
-        uint64_t flags = 0;
-        int32_t nice = 0;
-        uint32_t priority = 0;
-        uint64_t slice_ns = 100'000'000;  // from Linux 6.12 on, threads with a shorter slice go first
-        uint64_t deadline_ns = 0, period_ns = 0;
-    } attributes;
-    if (::sched_getscheduler(0) != SCHED_OTHER) return;  // the user has chosen
-    attributes.nice = std::max(::getpriority(PRIO_PROCESS, 0), kNiceness);
-    (void)::syscall(SYS_sched_setattr, 0, &attributes, 0);
-}
-
 /// New files and folders are for their owner alone, and for the group of a directory that only it may share.
 void restrict_new_files(const std::string& directory) {
     struct stat status{};
@@ -258,7 +239,8 @@ Result<int> write(const Options& options) {
     if (!writer) return fail(writer.error());
     if (!options.from.empty()) {
         stop_at_signals();
-        if (context.bytes_per_second != 0) yield_to_other_programs();
+        constexpr int kNiceness = 10;
+        if (context.bytes_per_second != 0) schedule_behind_clients(kNiceness);
         return run_backups(options, **writer, progress);
     }
     const auto removed = (*writer)->prune(system_clock().wall_ms() - options.keep_ms.value_or(0));

@@ -97,7 +97,8 @@ TEST(StoreCheckpoint, CompactionKeepsDeltasUntilACheckpointHasEnded) {
 }
 
 TEST(StoreCheckpoint, IsDueWhenTheLogHasGrownOrHasBeenQuiet) {
-    PagedStore paged(2);
+    constexpr uint64_t kSegmentBytes = 128 << 10;  // so large that the least distance applies
+    PagedStore paged(2, 400, kSegmentBytes);
     paged.store->checkpoint_step(false);
     paged.edit_all();
     EXPECT_FALSE(paged.store->checkpoint_step(false));
@@ -105,12 +106,29 @@ TEST(StoreCheckpoint, IsDueWhenTheLogHasGrownOrHasBeenQuiet) {
     EXPECT_TRUE(paged.store->checkpoint_step(false));
     EXPECT_EQ(paged.dirty_pages(), 0U);
     const uint64_t start = paged.store->log().appended_bytes();
-    while (paged.store->log().appended_bytes() - start < PagedStore::kSegmentBytes / 4 - 200) {
+    while (paged.store->log().appended_bytes() - start < kSegmentBytes / 4 - 200) {
         paged.edit_all();
         EXPECT_FALSE(paged.store->checkpoint_step(false));
     }
     for (int i = 0; i < 3; ++i) paged.edit_all();
     EXPECT_TRUE(paged.store->checkpoint_step(false));
+}
+
+TEST(StoreCheckpoint, AddsASixteenthToTheLogButComesAfterThreeSegments) {
+    for (const PageNumber pages : {4U, 20U}) {
+        PagedStore paged(pages);
+        paged.store->checkpoint_step(false);
+        const uint64_t start = paged.store->log().appended_bytes();
+        uint64_t logged = 0, dirty = 0;
+        do {
+            paged.edit_all();
+            logged = paged.store->log().appended_bytes() - start;
+            dirty = paged.store->checkpoint_stats().dirty_bytes;
+        } while (!paged.store->checkpoint_step(false));
+        const uint64_t due = pages == 4 ? 16 * dirty : 3 * PagedStore::kSegmentBytes;
+        EXPECT_GE(logged, due);
+        EXPECT_LT(logged, due + due / 8);
+    }
 }
 
 TEST(StoreCheckpoint, LiveBytesCountADirtyPagesImageOnceAlsoDuringCompaction) {

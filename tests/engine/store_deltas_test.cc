@@ -63,7 +63,7 @@ TEST(StoreDeltas, PagesBeyondTheLimitAreLoggedWhole) {
 
 TEST(StoreDeltas, AnyMixOfChangesSurvivesRestarts) {
     PagedStore paged(12);
-    for (int round = 0; round < 600; ++round) {
+    for (int round = 0; round < 2400; ++round) {
         paged.frame([&] {
             for (uint64_t changes = 1 + paged.rng.below(6); changes != 0; --changes) {
                 const auto page = static_cast<PageNumber>(paged.rng.below(12));
@@ -78,7 +78,7 @@ TEST(StoreDeltas, AnyMixOfChangesSurvivesRestarts) {
             }
         });
         paged.maintain();
-        if (round % 100 != 99) continue;
+        if (round % 400 != 399) continue;
         const uint64_t live_bytes = paged.store->segments().live_bytes();
         EXPECT_NE(paged.store->checkpoint_stats().checkpoints, 0U);
         EXPECT_EQ(paged.restart().damaged_records, 0U);

@@ -40,6 +40,7 @@ void run_model(uint64_t seed, int rounds) {
         if (rng.one_in(2)) {
             ASSERT_TRUE(t.store->merge_step(false));
         }
+        if (rng.one_in(4)) t.store->help_merge();
         for (uint64_t i = rng.below(4); i > 0; --i) t.compact_step();
         if (rng.one_in(8)) t.seal();
         if (rng.one_in(30)) t.store->checkpoint();

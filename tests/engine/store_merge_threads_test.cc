@@ -110,6 +110,38 @@ TEST(StoreMergeThreads, NoWriteIsLostAndNoDeletedKeyReturns) {
     tiers.check(kClients * RacingClient::kKeys);
 }
 
+TEST(StoreMergeThreads, HelpersMergeBesideClientsCompactionAndStops) {
+    constexpr int kHelpers = 3;
+    constexpr uint64_t kMerges = 300;
+    TieredStore tiers(8 * kSlotsPerShard);
+    RacingClient client(tiers, 0);
+    std::atomic<int> helped{0};
+    {
+        std::vector<std::jthread> helpers(kHelpers);
+        for (std::jthread& helper : helpers) {
+            helper = std::jthread([&](const std::stop_token& stop) {
+                for (; !stop.stop_requested(); std::this_thread::yield())
+                    helped += tiers.store->help_merge() ? 1 : 0;
+            });
+        }
+        for (int round = 1; (tiers.store->table_stats().merges < kMerges || helped < 100) && !HasFailure();
+             ++round) {
+            for (int i = 0; i < 10; ++i) client.step();
+            ASSERT_TRUE(tiers.store->merge_step(false));
+            if (round % 8 == 0) tiers.seal();
+            tiers.compact_step();
+            if (round % 50 == 0) {
+                ASSERT_TRUE(
+                    tiers.store->merge_all(false));  // it stops the job, and makes the next step plan one
+            }
+        }
+    }
+    tiers.model = client.model;
+    tiers.check(RacingClient::kKeys);
+    tiers.restart();
+    tiers.check(RacingClient::kKeys);
+}
+
 TEST(StoreMergeBackup, ABackupAtAnyStepOfAMergeOutlivesTheTablesThatItLinks) {
     for (int steps = 0; steps < 8; ++steps) {
         TieredStore tiers;

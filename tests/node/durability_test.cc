@@ -53,6 +53,24 @@ TEST_F(Durability, ADiskThatIsFullMakesWritesDoubtfulThenRefusedAndClearsItself)
     EXPECT_EQ(connect()("MGET before k"), "*2\r\n$1\r\n1\r\n$1\r\nw\r\n");
 }
 
+TEST_F(Durability, ANodeThatStartsOnAFullDiskTakesNoDataBeforeItsFirstMaintenanceStep) {
+    start();
+    ASSERT_EQ(connect()("SET before 1"), "+OK\r\n");
+    stop();
+    disk->set_capacity(disk->used_bytes() + 8192);
+    clock.advance_ms(1000);
+    start();
+    Connection& c = connect();
+    EXPECT_EQ(c("SET k " + std::string(60'000, 'x')), "");
+    for (int step = 0; step < 100; ++step) {  // for longer than writers wait for compaction
+        clock.advance_ms(100);
+        node->maintenance_step();
+        settle();
+    }
+    EXPECT_EQ(c.take().substr(0, 25), "-MISCONF The disk is full");
+    EXPECT_EQ(connect()("DEL before"), ":1\r\n");
+}
+
 TEST_F(Durability, EachCommandOfADoubtfulPipelineGetsOneReply) {
     start();
     Connection& c = connect();

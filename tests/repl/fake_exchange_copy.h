@@ -5,6 +5,8 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <ranges>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,9 +14,17 @@
 #include "base/hashing/hash.h"
 #include "base/random/rng.h"
 #include "cluster/wire/slots.h"
+#include "repl/merkle/exchange_answer.h"
 #include "repl/merkle/key_range.h"
 
 namespace torc {
+
+/// The reply after one step: nothing for a refusal, and an empty string for "later".
+inline std::optional<std::string> answer_exchange(ExchangeCopy& copy, std::string_view request) {
+    ExchangeAnswer answer(request);
+    if (answer.step(copy) == ExchangeAnswer::State::refused) return std::nullopt;
+    return answer.reply();
+}
 
 class FakeExchangeCopy : public ExchangeCopy {
   public:
@@ -27,7 +37,21 @@ class FakeExchangeCopy : public ExchangeCopy {
         const uint64_t before = present.empty() ? 0 : entry_hash(key, digest_of(present));
         forest_.update(key_slot(key), key, before, cell.empty() ? 0 : entry_hash(key, digest_of(cell)));
         present = cell;
+        in_table_.erase(key);
         if (cell.empty()) place_of(key).erase(key);
+    }
+    /// All present keys count as being in a table until they are written again.
+    void make_table() {
+        has_table_ = true;
+        for (const auto& [key, cell] : all()) in_table_.insert(key);
+    }
+    /// The answer to a StreamRequest, in pages of a hundred keys. It leaves out the keys that end in 7.
+    std::string stream(const StreamRequest& request) const {
+        const auto cells = all();
+        StreamReply reply{request.cursor + 100 < cells.size() ? request.cursor + 100 : 0, {}};
+        for (const auto& [key, cell] : cells | std::views::drop(request.cursor) | std::views::take(100))
+            if (!key.ends_with('7')) reply.cells.push_back({key, cell});
+        return encode(reply);
     }
     /// Gone without a trace, as an evicted key.
     void drop(const std::string& key) { set(key, ""); }
@@ -57,12 +81,17 @@ class FakeExchangeCopy : public ExchangeCopy {
     size_t calls() const { return calls_; }
 
     const MerkleForest& forest() const override { return forest_; }
+    ShardSize size(ShardId) const override { return {places_.size() * 10, has_table_}; }
+    bool has_time() override { return items_per_step == 0 || ++items_ % items_per_step != 0; }
     bool list(const KeyRange& range, std::vector<KeyDigest>& out) override {
         if (is_later()) return false;
         const auto end = places_.upper_bound({range.slot, range.highest_hash()});
         for (auto place = places_.lower_bound({range.slot, range.lowest_hash()}); place != end; ++place) {
-            for (const auto& [key, cell] : place->second) out.push_back({key, digest_of(cell)});
-            listed += place->second.size();
+            for (const auto& [key, cell] : place->second) {
+                if (range.is_outside_tables && in_table_.contains(key)) continue;
+                out.push_back({key, digest_of(cell)});
+                ++listed;
+            }
         }
         return true;
     }
@@ -80,6 +109,7 @@ class FakeExchangeCopy : public ExchangeCopy {
     }
 
     size_t merges = 0, listed = 0;
+    size_t items_per_step = 0;  // 0: no limit
     std::array<bool, kShards> shards_merged{};
 
   private:
@@ -99,7 +129,9 @@ class FakeExchangeCopy : public ExchangeCopy {
 
     MerkleForest forest_;
     std::map<Place, std::map<std::string, std::string>> places_;
-    size_t later_at_ = 0, calls_ = 0;
+    std::set<std::string> in_table_;
+    bool has_table_ = false;
+    size_t later_at_ = 0, calls_ = 0, items_ = 0;
     bool repeat_ = false, always_later_ = false;
     std::optional<Rng> luck_;
 };

@@ -248,7 +248,7 @@ std::string ReapingModel::step() {
                 deliver(which);
     }
     std::erase_if(reaps_, [&](const Reap& reap) { return reap.phase == Phase::over; });
-    std::erase_if(operations_, &Operation::ended);
+    std::erase_if(operations_, [](const Operation& operation) { return operation.ended; });
     std::erase_if(links_, [](const Link& link) { return link.messages.empty(); });
     note_acknowledged();
     return check();

@@ -69,6 +69,7 @@ void Worker::end_turn() {
     impl_->in_turn = false;
     ++FakeNode::current().ended_turns;
 }
+void Worker::note_turn(uint64_t) {}
 void Worker::going_idle() {
     FakeNode::current().idle = true;
 }
@@ -262,6 +263,9 @@ int64_t Node::maintenance_step() {
 }
 int64_t Node::memory_step() {
     return 1'000'000;
+}
+bool Node::help_merge() {
+    return false;
 }
 bool Node::warm_step() {
     return ++FakeNode::current().warm_steps < 5;

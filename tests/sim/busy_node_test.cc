@@ -1,4 +1,5 @@
 // A node whose I/O threads are busy is waited for, and a frozen or unreachable one is not.
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "tests/sim/cluster_fixture.h"
@@ -8,16 +9,17 @@ namespace {
 
 class BusyNodes : public SimClusterFixture {
   protected:
-    BusyNodes() : SimClusterFixture({.seed = 1}) {
+    BusyNodes() : SimClusterFixture({.directives = {"--tables", "yes", "--enable-debug-command", "yes"}}) {
         form(3);
         key_ = keys_of({0}, 1).front();
     }
     void keep_busy(unsigned machine, int64_t us) { cluster_.machine(machine).process->keep_busy(us); }
-    std::string value() {
-        const Reply reply = send(2, 1, "GET " + key_);
+    std::string ask(unsigned machine, const std::string& line) {
+        const Reply reply = send(machine, 1, line);
         cluster_.run_for(3 * kS);
         return *reply;
     }
+    std::string value() { return ask(2, "GET " + key_); }
 
     std::string key_;
 };
@@ -36,6 +38,24 @@ TEST_F(BusyNodes, AWriteWaitsForItsReplicas) {
     const Reply reply = send(0, 1, "INCR " + key_);
     cluster_.run_for(6 * kS);
     EXPECT_EQ(*reply, ":1\r\n");
+}
+
+TEST_F(BusyNodes, AWriteWaitsForReplicasThatFetchTheManyPagesThatItChanges) {
+    for (int first = 0; first < 20'000; first += 1000) {
+        std::string command = "ZADD " + key_;
+        for (int i = first; i < first + 1000; ++i) command += fmt::format(" {0} member:{0}", i);
+        ASSERT_EQ(ask(0, command), ":1000\r\n");
+    }
+    cluster_.run_for(kS);
+    for (const unsigned replica : {1, 2}) {
+        ASSERT_EQ(ask(replica, "DEBUG MERGE-TABLES"), "+OK\r\n");
+        cluster_.machine(replica).disk_delay_us = 400 * kMs;
+    }
+    const Reply reply = send(0, 1, "ZREMRANGEBYSCORE " + key_ + " 10 18009");
+    cluster_.run_for(2500 * kMs);
+    EXPECT_EQ(*reply, "") << "it takes longer than cluster-request-timeout";
+    cluster_.run_for(40 * kS);
+    EXPECT_EQ(*reply, ":18000\r\n");
 }
 
 TEST_F(BusyNodes, AWriteThatWasGivenUpBeforeTheNodeBecameBusyDoesNotRun) {

@@ -290,6 +290,8 @@ TEST_F(WalksAfterFailover, KeysHasThemIfTheFailedNodeReturnsWithAFullDisk) {
     do_without_backing();
     fail_over("ONE");
     disk(first_).set_capacity(disk(first_).used_bytes() + 30'000);
+    cluster_.net.stall(first_, second_,
+                       cluster_.events.now_us() + 4 * kS);  // until it has noticed the full disk
     ASSERT_TRUE(cluster_.start(first_));
     fill_disk(first_);
     cluster_.run_for(5 * kS);

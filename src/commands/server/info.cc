@@ -262,6 +262,7 @@ void stats(const InfoSource& from, InfoText& out) {
     out.zeros({"reply_buffer_shrinks", "reply_buffer_expands", "eventloop_cycles", "eventloop_duration_sum",
                "eventloop_duration_cmd_sum", "instantaneous_eventloop_cycles_per_sec",
                "instantaneous_eventloop_duration_usec"});
+    out.field("eventloop_duration_max", traffic.longest_turn_ns / 1000);
     const UserTable& users = from.node.users();
     out.field("acl_access_denied_auth", users.refusal_count("auth"));
     out.field("acl_access_denied_cmd", users.refusal_count("command"));

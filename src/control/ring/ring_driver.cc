@@ -138,13 +138,13 @@ bool RingDriver::leads() const {
     const ReplicaDisks disks(*topology, cluster_);
     const RingState& ring = state_.ring();
     for (const RingMember& member : ring.members) {
+        // A node that is being added can't tell whether it is absent.
+        if (ring.move && ring.move->adds_owner() && ring.move->subject == member.id) continue;
         if (member.id == cluster_.self) return true;
         const Member* known = state_.membership.find(member.id);
         if (disks.state_of(member.id) >= DiskState::stalled) continue;  // it can't sync a proposal
-        // Not who comes, and not who can't take the present ring, as when its disk is full.
-        const bool comes = ring.move && ring.move->adds_owner() && ring.move->subject == member.id;
-        if (known != nullptr && known->liveness == Liveness::alive && !comes &&
-            known->facts.ring_epoch >= ring.epoch)
+        // A member that can't take the present ring, as when its disk is full, doesn't count.
+        if (known != nullptr && known->liveness == Liveness::alive && known->facts.ring_epoch >= ring.epoch)
             return false;
     }
     return false;

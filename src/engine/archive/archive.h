@@ -9,7 +9,7 @@
 //
 // A chain never has a gap, because collect() runs between sealing and compaction, and because the archive is
 // removed when it can't keep up. All calls block on the disk. One thread at a time; seal() and collect() only
-// on the thread that seals, merges and compacts.
+// on the thread that seals, lists new tables and compacts.
 #pragma once
 
 #include <cstdint>

@@ -36,6 +36,7 @@
 #include <arm_neon.h>
 #endif
 
+#include "base/bytes/reverse_bits.h"
 #include "base/processor.h"
 #include "engine/format/address.h"
 #include "engine/index/record.h"
@@ -281,9 +282,7 @@ bool HashIndex::match(uint64_t hash, Visit&& visit) {
 
 /// The low kPositionBits of a hash, reversed: its place in the order of walk().
 inline uint64_t position_of(uint64_t hash) {
-    uint64_t reversed = 0;
-    for (unsigned i = 0; i < HashIndex::kPositionBits; ++i) reversed = (reversed << 1) | ((hash >> i) & 1);
-    return reversed;
+    return reverse_bits(hash) >> (64 - HashIndex::kPositionBits);
 }
 /// The inverse: a hash whose low kPositionBits lie at the position.
 inline uint64_t hash_at(uint64_t position) {

@@ -1,8 +1,20 @@
 #include "engine/log/log_batch.h"
 
+#include <algorithm>
+
 #include "base/scratch.h"
 
 namespace torc {
+namespace {
+
+/// A batch of many pages grows in few steps, since each step copies it to memory that must be faulted in.
+void grow_early(std::string& bytes, size_t added) {
+    constexpr size_t kLargeBytes = 128 << 10, kMaxEarlyBytes = 16 << 20, kFactor = 8;
+    if (bytes.size() >= kLargeBytes && bytes.size() + added > bytes.capacity())
+        bytes.reserve(std::max(bytes.size(), std::min(bytes.size() * kFactor, kMaxEarlyBytes)));
+}
+
+}  // namespace
 
 void LogBatch::clear() {
     changes_.clear();
@@ -14,6 +26,7 @@ size_t LogBatch::add(RecordFields fields) {
     if (changes_.size() == 1) mark_first(true);
     if (!changes_.empty()) fields.flags = format::kInBatch;
     const auto offset = bytes_.size();
+    grow_early(bytes_, 2 * sizeof(format::RecordHeader) + fields.key.size() + fields.value.size());
     const uint32_t size = encode_record(bytes_, fields);
     changes_.push_back({size, record_pre_hash(bytes_.data() + offset), 0, {}});
     return changes_.size() - 1;

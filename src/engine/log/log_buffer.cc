@@ -126,6 +126,7 @@ void LogBuffer::consume(const Peeked& peeked) {
         left -= n;
         if (chunk.unwritten() != 0) return;  // appended to meanwhile
         chunk.lsn = 0;
+        chunk.segment = nullptr;  // or its file would stay open, and keep its space after compaction
         if (chunks_.size() == 1 && chunk.moved.empty()) return;  // kept for what comes next
         if (chunk.moved.empty()) spare_.emplace_back(chunk.data);
         chunks_.pop_front();

@@ -67,8 +67,10 @@ CompactionLimits SpaceGuard::limits(const CompactionLimits& configured) {
     if (!is_short(use, configured)) return now;
     now.max_space_percent = std::min(now.max_space_percent, kPercentWhenShort);
     now.slack_segments = 0;
+    // Deletions may have used up the free space. A job may then take half of the reserve.
+    const uint64_t room = std::max(use.free, segments_.disk().reserved_bytes() / 2);
     // The last quarter is for hint files and the manifest.
-    now.room_bytes = (use.free - std::min(use.free, configured.checkpoint_bytes)) / 4 * 3;
+    now.room_bytes = (room - std::min(room, configured.checkpoint_bytes)) / 4 * 3;
     return now;
 }
 

@@ -14,7 +14,8 @@ namespace {
 constexpr uint64_t kSweptPerHold = 32 << 10;   // bytes, under a shard's lock
 constexpr uint64_t kSweptPerStep = 256 << 10;  // bytes, and at most 1/16 of a segment
 constexpr uint64_t kMaxDirtySegments = 8;
-constexpr uint64_t kMaxSegmentsBetween = 3;  // two checkpoints: less than the slack of the bound on disk use
+constexpr uint64_t kMaxSegmentsBetween = 3;   // two checkpoints: less than the slack of the bound on disk use
+constexpr uint64_t kLoggedPerDirtyByte = 16;  // between two checkpoints, within that limit
 constexpr int64_t kQuietBeforeSweepNs = 10'000'000'000;
 
 /// Starts to load the pages that a sweep reaches after the one at `position`: first the header, then the
@@ -37,14 +38,15 @@ bool Checkpointer::advance_redo_if_clean() {
     return true;
 }
 
-/// A checkpoint costs as many bytes as are dirty, so it waits until the log has grown by as many.
+/// A checkpoint costs as many bytes as are dirty, so it waits until the log has grown by a multiple of them.
 bool Checkpointer::is_checkpoint_due() {
     const int64_t now_ns = index_.clock.monotonic_ns();
     const Lsn last = index_.log->last_lsn();
     if (std::exchange(seen_lsn_, last) != last) seen_at_ns_ = now_ns;
     const uint64_t segment = segment_bytes_;
-    const uint64_t distance = std::clamp(index_.dirty_bytes.load(std::memory_order_relaxed), segment / 4,
-                                         kMaxSegmentsBetween * segment);
+    const uint64_t distance =
+        std::clamp(kLoggedPerDirtyByte * index_.dirty_bytes.load(std::memory_order_relaxed), segment / 4,
+                   kMaxSegmentsBetween * segment);
     return is_wanted_.load(std::memory_order_relaxed) ||
            index_.log->appended_bytes() >= counted_from_ + distance ||
            now_ns - seen_at_ns_ >= kQuietBeforeSweepNs;

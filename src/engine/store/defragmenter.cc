@@ -78,7 +78,7 @@ void Defragmenter::shrink_index() {
             if (space == nullptr) continue;
             expiring_keys += space->parts[number].expires.count();
             for (unsigned i = 0; i < kSlotsPerShard; ++i) {
-                const auto slot = static_cast<SlotId>(number * kSlotsPerShard + i);
+                const auto slot = slot_in_shard(number, i);
                 const SlotIndex w = index_.where(static_cast<SpaceId>(db), slot);
                 index_.change_index(w, [&](HashIndex::Context& context) { w.table.shrink(context); });
             }

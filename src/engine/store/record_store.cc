@@ -113,8 +113,8 @@ Record* RecordStore::load_cold(SpaceId db, const KeyRef& key, LogAddress address
     return record;
 }
 
-Result<StoredRecord> RecordStore::read(SpaceId db, const KeyRef& key, LogAddress address,
-                                       bool may_wait) const {
+Result<StoredRecord> RecordStore::read(SpaceId db, const KeyRef& key, LogAddress address, bool may_wait,
+                                       KeptBlocks* kept) const {
     if (!address.is_in_table())
         return may_wait ? index_->segments->read(address, 0) : index_->segments->read_cached(address, 0);
     if (table_address::is_of_walk(address))
@@ -122,7 +122,7 @@ Result<StoredRecord> RecordStore::read(SpaceId db, const KeyRef& key, LogAddress
     const auto table = index_->tables.table(key.shard());
     if (table == nullptr || !table_address::has_generation(address, table->generation()))
         return fail(ErrorKind::corrupt, "an address points to a table that was replaced");
-    return table->find(db, {key.bytes, hash64(key.bytes, hash_seed_), key.slot}, may_wait);
+    return table->find(db, {key.bytes, hash64(key.bytes, hash_seed_), key.slot}, may_wait, kept);
 }
 
 Result<StoredRecord> RecordStore::read(LogAddress address) const {
@@ -557,8 +557,10 @@ void RecordStore::touch_page(WriteBatch& batch, SpaceId db, const KeyRef& key, R
 
 Record* RecordStore::put_page(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old,
                               std::string_view bytes) {
+    // The image of a page that has lost a quarter costs about as much as finding the difference.
+    const bool is_logged_whole = old == nullptr || bytes.size() < old->value_size() / 4 * 3;
     ChangedRanges* const edits =
-        old == nullptr ? nullptr : edits_of(batch, db, key.slot, old, old->value_size());
+        is_logged_whole ? nullptr : edits_of(batch, db, key.slot, old, old->value_size());
     if (edits == nullptr) return put(batch, db, key, old, kPageType, bytes, kNoExpiry);
     batch.touched_ = true;
     edits->add_difference(old->value(), bytes);

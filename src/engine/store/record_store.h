@@ -32,6 +32,7 @@
 namespace torc {
 
 class HashIndex;
+class KeptBlocks;
 class StoreIndex;
 struct DirtyPage;
 struct SlotIndex;
@@ -101,8 +102,9 @@ class RecordStore {
     /// The result has another key if the address was another key's, or if it `is_absent`. A damaged block of
     /// a table gives this key with a damaged value. ErrorKind::corrupt: as SegmentSet::read(), also for a
     /// stale address. Unless `may_wait`, ErrorKind::busy when the bytes aren't in the page cache, or are
-    /// many.
-    Result<StoredRecord> read(SpaceId db, const KeyRef& key, LogAddress address, bool may_wait = true) const;
+    /// many. With `kept`, the keys of one slot share the blocks that they read.
+    Result<StoredRecord> read(SpaceId db, const KeyRef& key, LogAddress address, bool may_wait = true,
+                              KeptBlocks* kept = nullptr) const;
     /// Reads the record at an address that a walk gave. An address from lookup() needs the call above.
     Result<StoredRecord> read(LogAddress address) const;
     /// Puts a fetched record into RAM, pinned. False when the entry at that address is gone (look again) or

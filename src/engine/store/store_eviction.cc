@@ -23,6 +23,8 @@ constexpr unsigned kFruitlessRounds = 64, kBusyRounds = 4;
 // sizes.
 constexpr unsigned kWeightedRounds = 4;
 constexpr unsigned kBucketsPerRound = 16;
+// A round among few keys goes through several slots, so it prefetches a bucket of this many.
+constexpr unsigned kSlotsAhead = 4;
 // Shards whose keys another node deletes are sampled so many times less often. Each of their rounds finds
 // several records, so unloading can still do all the work.
 constexpr uint64_t kRarerIfOnlyUnloaded = 6;
@@ -239,12 +241,15 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
     }
     const unsigned first = draw_slot({&s->tables[shard * kSlotsPerShard], kSlotsPerShard}, pressure.is_even,
                                      pressure.context.rng);
+    const auto slot_at = [&](unsigned i) { return slot_in_shard(shard, (first + i) % kSlotsPerShard); };
+    const uint64_t start = pressure.context.rng.below(HashIndex::kEndPosition);
+    for (unsigned i = 0; i < kSlotsAhead; ++i) s->tables[slot_at(i)].prefetch_bucket(hash_at(start));
     unsigned buckets = 0;
     for (unsigned i = 0; i < kSlotsPerShard && seen < wanted && buckets < kBucketsPerRound; ++i) {
-        const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + (first + i) % kSlotsPerShard);
+        const SlotId slot = slot_at(i);
         HashIndex& table = s->tables[slot];
         if (table.size() == 0) continue;
-        uint64_t position = pressure.context.rng.below(HashIndex::kEndPosition);
+        uint64_t position = start;
         while (position < HashIndex::kEndPosition && seen < wanted && buckets < kBucketsPerRound)
             for (Record* const record : gather_resident(table, position, wanted - seen, buckets))
                 offer(record, slot);

@@ -84,6 +84,10 @@ void StoreIndex::drop_dirty(StoreShard& shard, size_t position) {
     dirty_count.fetch_sub(1, std::memory_order_relaxed);
     dirty_bytes.fetch_sub(page.bytes, std::memory_order_relaxed);
     shard.dirty.remove(position);
+    // Each removal writes to the last page's record, and a large command removes thousands.
+    constexpr size_t kAhead = 4;
+    if (const size_t left = shard.dirty.size(); left >= kAhead)
+        __builtin_prefetch(shard.dirty.at(left - kAhead).record, 1);
 }
 
 void StoreIndex::forget_dirty(StoreShard& shard, Record* record) {

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -50,7 +52,11 @@ class StoreMergedIndex final : public MergedIndex {
     uint64_t list_bucket(SpaceId db, SlotId slot, uint64_t position, std::span<const LogAddress> damaged,
                          std::vector<LogAddress>& into) override {
         if (!index_.exists(db, slot)) return HashIndex::kEndPosition;
-        records_.begin(batch_, index_.clock.wall_ms());
+        std::optional<WriteBatch> batch;  // few buckets need one
+        const auto log_again = [&](Record* record) {
+            if (!batch) records_.begin(batch.emplace(), index_.clock.wall_ms());
+            records_.touch_value(*batch, db, {record->key(), 0, slot}, record, record->value_size());
+        };
         const uint64_t next = index_.space(db)->tables[slot].walk(position, [&](IndexEntry entry,
                                                                                 HashIndex::Place) {
             if (entry.is_cold()) return into.push_back(entry.address());
@@ -58,11 +64,11 @@ class StoreMergedIndex final : public MergedIndex {
             if (is_table_backed(record) || !is_kept_in_tables(db, record->type())) return;
             const LogAddress address = record->address();
             if (record->dirty() || std::ranges::binary_search(damaged, address.units, {}, &LogAddress::units))
-                records_.touch_value(batch_, db, {record->key(), 0, slot}, record, record->value_size());
+                log_again(record);
             else if (address && index_.log->is_written(address))
                 into.push_back(address);
         });
-        records_.commit(batch_);
+        if (batch) records_.commit(*batch);
         return next;
     }
 
@@ -72,19 +78,20 @@ class StoreMergedIndex final : public MergedIndex {
 
     bool purge_wheel(ShardId id) override {
         StoreShard& shard = index_.shards[id];
-        if (purged_ == nullptr) {
+        std::unique_ptr<ExpiryWheel>& purged = purged_[id];
+        if (purged == nullptr) {
             if (shard.wheel == nullptr || shard.wheel->size() == 0) return false;
-            purged_ = std::exchange(shard.wheel, std::make_unique<ExpiryWheel>(index_.clock.wall_ms()));
+            purged = std::exchange(shard.wheel, std::make_unique<ExpiryWheel>(index_.clock.wall_ms()));
             shard.next_due.store(INT64_MAX, std::memory_order_relaxed);
         }
-        const size_t before = purged_->size();
+        const size_t before = purged->size();
         std::vector<ExpiryWheel::Ref> refs;
-        purged_->sweep(kPurgedPerHold, refs);
-        index_.report(shard, -static_cast<int64_t>((before - purged_->size()) * sizeof(ExpiryWheel::Ref)));
+        purged->sweep(kPurgedPerHold, refs);
+        index_.report(shard, -static_cast<int64_t>((before - purged->size()) * sizeof(ExpiryWheel::Ref)));
         for (const ExpiryWheel::Ref& ref : refs)
             if (is_needed(ref)) index_.note_expiry(shard, ref.db(), ref.slot(), ref.hash, ref.at_ms());
-        if (purged_->size() == 0) purged_.reset();
-        return purged_ != nullptr;
+        if (purged->size() == 0) purged.reset();
+        return purged != nullptr;
     }
 
     void uncount(const TableEntry& entry) override { index_.uncount(entry); }
@@ -121,7 +128,7 @@ class StoreMergedIndex final : public MergedIndex {
         WriteBatch own_batch;
         for (const SpaceId db : spaces()) {
             for (unsigned i = 0; i < kSlotsPerShard; ++i) {
-                const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + i);
+                const auto slot = slot_in_shard(shard, i);
                 for (Record* const record : table_backed(db, slot)) {
                     const KeyRef key{record->key(), hash64(record->key(), index_.hash_seed), slot};
                     if (!is_in_ranges(ranges, {slot, db, table_position(key.hash)})) continue;
@@ -195,8 +202,8 @@ class StoreMergedIndex final : public MergedIndex {
 
     StoreIndex& index_;
     RecordStore& records_;
-    WriteBatch batch_;
-    std::unique_ptr<ExpiryWheel> purged_;  // its references are on their way to the shard's new wheel
+    // By shard, under its lock. A wheel's references are on their way to the shard's new wheel.
+    std::array<std::unique_ptr<ExpiryWheel>, kShards> purged_;
 };
 
 }  // namespace torc

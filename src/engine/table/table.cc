@@ -317,8 +317,13 @@ std::optional<TableLookup> Table::search(const Block& block, SpaceId space, cons
                                          TableBuffer& buffer) const {
     files_.block_reads_.fetch_add(1, std::memory_order_relaxed);
     if (!unpack(buffer.stored, block.offset, buffer.raw)) return std::nullopt;
+    return search_unpacked(buffer.raw, space, key);
+}
+
+std::optional<TableLookup> Table::search_unpacked(std::string_view raw, SpaceId space,
+                                                  const KeyRef& key) const {
     TableEntry entry{.space = space, .key = key};
-    for (ByteReader from(buffer.raw); !from.at_end();) {
+    for (ByteReader from(raw); !from.at_end();) {
         if (!read_table_entry(from, entry)) return std::nullopt;
         if (entry.key.bytes == key.bytes) return TableLookup{TableLookup::State::found, entry};
     }
@@ -326,7 +331,8 @@ std::optional<TableLookup> Table::search(const Block& block, SpaceId space, cons
     return not_found(entry.point());
 }
 
-Result<TableLookup> Table::find(SpaceId space, const KeyRef& key, TableBuffer& buffer) const {
+Result<TableLookup> Table::find(SpaceId space, const KeyRef& key, TableBuffer& buffer,
+                                KeptBlocks* kept) const {
     const TablePoint point{key.slot, space, table_position(key.hash)};
     const auto part = part_at(point);
     if (!part || run(key.slot, space) == nullptr) return not_found(point);
@@ -334,9 +340,18 @@ Result<TableLookup> Table::find(SpaceId space, const KeyRef& key, TableBuffer& b
     if (!index) return fail(index.error());
     const auto block = candidate(*part, **index, point);
     if (!block) return not_found(point);
+    const TableLookup damaged{.state = TableLookup::State::damaged, .is_block_damaged = true};
+    if (kept != nullptr)
+        if (const auto at = kept->raw_.find({id_, block->offset}); at != kept->raw_.end())
+            return search_unpacked(at->second, space, key).value_or(damaged);
     if (auto done = read(block->offset, block->bytes, buffer.stored); !done) return fail(done.error());
-    return search(*block, space, key, buffer)
-        .value_or(TableLookup{.state = TableLookup::State::damaged, .is_block_damaged = true});
+    const auto found = search(*block, space, key, buffer);
+    if (found && kept != nullptr && buffer.raw.size() <= 2 * kTableBlockBytes) {  // a larger one has few keys
+        if (kept->bytes_ >= KeptBlocks::kMaxBytes) *kept = {};
+        kept->raw_.try_emplace({id_, block->offset}, buffer.raw);
+        kept->bytes_ += buffer.raw.size();
+    }
+    return found.value_or(damaged);
 }
 
 std::optional<TableLookup> Table::try_find(SpaceId space, const KeyRef& key, TableBuffer& buffer) const {

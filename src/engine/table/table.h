@@ -10,10 +10,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "base/result.h"
 #include "engine/table/table_files.h"
@@ -28,11 +30,23 @@ struct TableBuffer {
     std::string stored, raw;
 };
 
+/// Caches the blocks that a batch of lookups has read, so that the keys of one slot share them. The cache is
+/// emptied when it reaches kMaxBytes. It must serve only one store, and one thread at a time.
+class KeptBlocks {
+  public:
+    static constexpr size_t kMaxBytes = 1 << 20;
+
+  private:
+    friend class Table;
+    std::map<std::pair<uint64_t, uint64_t>, std::string> raw_;  // by the table's id and the block's offset
+    size_t bytes_ = 0;
+};
+
 struct TableLookup {
     /// `damaged`: the key may have been in a block that is lost.
     enum class State : uint8_t { absent, found, damaged };
     State state = State::absent;
-    TableEntry entry = {};          // if found; views the TableBuffer
+    TableEntry entry = {};          // if found; views the TableBuffer or the KeptBlocks
     bool is_block_damaged = false;  // in this file, and not in an earlier table
 };
 
@@ -57,7 +71,8 @@ class Table {
     /// False only if find() would say `absent`. True for about 1 % of absent keys, and for all of them while
     /// the filter isn't loaded.
     bool may_contain(SpaceId space, SlotId slot, uint64_t hash) const;
-    Result<TableLookup> find(SpaceId space, const KeyRef& key, TableBuffer& buffer) const;
+    Result<TableLookup> find(SpaceId space, const KeyRef& key, TableBuffer& buffer,
+                             KeptBlocks* kept = nullptr) const;
     /// As find(), if the file is open, the index is loaded, and the block is small, sound and in the page
     /// cache. Otherwise nothing: call find() on a thread that may block.
     std::optional<TableLookup> try_find(SpaceId space, const KeyRef& key, TableBuffer& buffer) const;
@@ -121,6 +136,7 @@ class Table {
     /// Looks for the key in the frame that `buffer` holds. Nothing if the frame is damaged.
     std::optional<TableLookup> search(const Block& block, SpaceId space, const KeyRef& key,
                                       TableBuffer& buffer) const;
+    std::optional<TableLookup> search_unpacked(std::string_view raw, SpaceId space, const KeyRef& key) const;
     /// The entries of a block in `raw`; false if they are malformed, out of order or outside `range`.
     bool parse(std::string_view raw, const TableRange& range, std::vector<TableEntry>& entries) const;
     int64_t footer_memory() const;

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/bytes/reverse_bits.h"
 #include "base/types.h"
 #include "engine/format/space.h"
 
@@ -16,10 +17,7 @@ namespace torc {
 
 /// Reverses the bits, so it also turns a position back into its hash.
 inline constexpr uint64_t table_position(uint64_t hash) {
-    hash = (hash >> 1 & 0x5555555555555555) | (hash & 0x5555555555555555) << 1;
-    hash = (hash >> 2 & 0x3333333333333333) | (hash & 0x3333333333333333) << 2;
-    hash = (hash >> 4 & 0x0f0f0f0f0f0f0f0f) | (hash & 0x0f0f0f0f0f0f0f0f) << 4;
-    return __builtin_bswap64(hash);
+    return reverse_bits(hash);
 }
 
 /// A place in the order of a table. Entries at the same place are ordered by their keys' bytes.

@@ -13,6 +13,24 @@ namespace {
 constexpr uint64_t kMaxChunkEntries = 2048;
 constexpr uint64_t kChunkBytes = 1 << 20;  // aimed at; beyond twice that, only heads are kept
 
+/// Items are large, so this sorts their places and moves each item once.
+std::vector<LogStream::Item> in_table_order(std::vector<LogStream::Item> items) {
+    struct Rank {
+        TablePoint point;
+        LogStream::Item* item;
+    };
+    std::vector<Rank> ranks;
+    ranks.reserve(items.size());
+    for (LogStream::Item& item : items) ranks.push_back({item.entry().point(), &item});
+    std::ranges::sort(ranks, [](const Rank& a, const Rank& b) {
+        return a.point != b.point ? a.point < b.point : a.item->stored.key < b.item->stored.key;
+    });
+    std::vector<LogStream::Item> sorted;
+    sorted.reserve(items.size());
+    for (const Rank& rank : ranks) sorted.push_back(std::move(*rank.item));
+    return sorted;
+}
+
 }  // namespace
 
 TableEntry LogStream::Item::entry() const {
@@ -36,7 +54,7 @@ LogStream::LogStream(SegmentSet& segments, MergedIndex& index, const ShardTier& 
 LogStream::Place LogStream::list_chunk(std::vector<Item>& items) {
     std::vector<LogAddress> addresses;
     Place at = listed_;
-    const std::lock_guard guard(index_.shard_lock(shard_));
+    std::unique_lock guard(index_.shard_lock(shard_));
     for (uint64_t buckets = 0;
          at.slot < end_slot_ && addresses.size() < chunk_entries_ && buckets < chunk_entries_; ++buckets) {
         at.position = index_.list_bucket(spaces_[at.space], static_cast<SlotId>(at.slot), at.position,
@@ -44,11 +62,14 @@ LogStream::Place LogStream::list_chunk(std::vector<Item>& items) {
         if (at.position < HashIndex::kEndPosition) continue;
         at = at.space + 1 < spaces_.size() ? Place{at.slot, at.space + 1} : Place{at.slot + 1};
     }
-    items.resize(addresses.size());
-    for (size_t i = 0; i < addresses.size(); ++i) {
-        items[i].address = addresses[i];
-        items[i].origin = tier_.origin_of(addresses[i]);
-    }
+    std::vector<std::pair<LogAddress, LogAddress>> origins;
+    origins.reserve(addresses.size());
+    for (const LogAddress address : addresses) origins.emplace_back(address, tier_.origin_of(address));
+    guard.unlock();
+    std::ranges::sort(origins, {}, [](const auto& pair) { return pair.first.units; });
+    items.reserve(origins.size());
+    for (const auto& [address, origin] : origins)
+        items.push_back({.stored = {}, .address = address, .origin = origin});
     return at;
 }
 
@@ -71,7 +92,6 @@ void LogStream::keep_head(Item& item) {
 }
 
 Result<bool> LogStream::read_chunk(std::vector<Item>& items) {
-    std::ranges::sort(items, {}, [](const Item& item) { return item.address.units; });
     bool is_read_ahead = false, is_sound = true;
     uint64_t bytes = 0;
     for (size_t i = 0; i < items.size(); ++i) {
@@ -119,8 +139,7 @@ Result<void> LogStream::refill() {
                (has_taken_ &&
                 std::tie(point, stored.key) <= std::tuple(last_point_, std::string_view(last_key_)));
     });
-    std::ranges::sort(items, is_before_in_table, &Item::entry);
-    items_ = std::move(items);
+    items_ = in_table_order(std::move(items));
     chunk_start_ = std::exchange(listed_, end);
     return {};
 }

@@ -4,7 +4,8 @@
 // shard's lock, reads their records in the order of the log without it, and sorts them. A key that changes
 // meanwhile may be missed, which does no harm: its new record lies above the watermark.
 //
-// One thread, with no lock held. It blocks on the disk, and needs a few megabytes and the largest record.
+// One thread at a time, with no lock held. It blocks on the disk, and needs a few megabytes and the largest
+// record.
 #pragma once
 
 #include <cstdint>
@@ -50,7 +51,8 @@ class LogStream {
         uint64_t position = 0;
     };
 
-    /// Lists buckets from listed_ on, and returns the first that it left out.
+    /// Lists buckets from listed_ on, and returns the first that it left out. The items are in the log's
+    /// order.
     Place list_chunk(std::vector<Item>& items);
     /// False if a record has failed for the first time, so that the chunk has to be listed again.
     Result<bool> read_chunk(std::vector<Item>& items);

@@ -54,7 +54,7 @@ class MergedIndex {
     /// table-backed. Returns the next bucket's position.
     virtual uint64_t drop_bucket(SpaceId space, SlotId slot, uint64_t position) = 0;
     /// Removes some of the expiry wheel's references to keys that have left the index. Call it until it
-    /// returns false, and for no other shard meanwhile.
+    /// returns false.
     virtual bool purge_wheel(ShardId shard) = 0;
     /// Takes an entry of the table out of the counts of keys.
     virtual void uncount(const TableEntry& entry) = 0;

@@ -155,7 +155,7 @@ Result<void> ShardMerge::finish() {
     const auto file = Table::open(context_.tables.files(), listing_.id);
     if (!file) return fail(file.error());
     if (auto loaded = (*file)->load_index(); !loaded) return loaded;
-    std::ranges::sort(merged_, {}, &MergedRecord::units);
+    std::ranges::sort(merged_, {}, MergedRecord::Units());
     file_ = *file;
     return {};
 }

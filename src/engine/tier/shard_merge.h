@@ -6,7 +6,8 @@
 //   install   put the new table in place. Only the keys that changed since the watermark are superseded in it
 //   drop      remove the merged entries from the index
 //
-// One thread, with no lock held. All calls may block on the disk and on the shard's lock.
+// One thread at a time, with no shard's lock held. All calls may block on the disk and on the shard's lock.
+// Merges of different shards may write and drop at the same time, but they begin and install one at a time.
 #pragma once
 
 #include <memory>

@@ -63,11 +63,12 @@ StoredRecord ShardTable::absent(SpaceId space, const KeyRef& key) const {
     return none;
 }
 
-Result<StoredRecord> ShardTable::find(SpaceId space, const KeyRef& key, bool may_wait) const {
+Result<StoredRecord> ShardTable::find(SpaceId space, const KeyRef& key, bool may_wait,
+                                      KeptBlocks* kept) const {
     static thread_local TableBuffer buffer;
     TableLookup found{.state = TableLookup::State::damaged};
     if (!is_missing() && may_wait) {
-        const auto read = file_->find(space, key, buffer);
+        const auto read = file_->find(space, key, buffer, kept);
         if (!read && !note_if_missing(read.error())) return fail(read.error());
         if (read) found = *read;
     } else if (!is_missing()) {

@@ -39,7 +39,8 @@ class ShardTable {
     /// False if find() would say that the key is absent.
     bool may_contain(SpaceId space, const KeyRef& key) const;
     /// Results as Store::read() describes them. The LSN is the watermark.
-    Result<StoredRecord> find(SpaceId space, const KeyRef& key, bool may_wait) const;
+    Result<StoredRecord> find(SpaceId space, const KeyRef& key, bool may_wait,
+                              KeptBlocks* kept = nullptr) const;
 
     /// Visits the entries in a range of one run, with their addresses for walks. Returns false if some are
     /// lost.

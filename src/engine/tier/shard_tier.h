@@ -27,6 +27,11 @@ using DatabaseSet = std::bitset<kPagesOf>;
 /// A record of the log that a merge has copied into its table.
 class MergedRecord {
   public:
+    /// The key for sorting and searching. A pointer to units() would not be inlined.
+    struct Units {
+        uint64_t operator()(const MergedRecord& record) const { return record.units(); }
+    };
+
     MergedRecord(LogAddress address, uint32_t padded_size)
         : low_(static_cast<uint32_t>(address.units)),
           high_(static_cast<uint32_t>(address.units >> 32)),
@@ -72,7 +77,7 @@ struct ShardTier {
     const MergedRecord* merged(LogAddress address) const {
         if (merge == nullptr || merge->merged.empty()) return nullptr;
         const uint64_t units = origin_of(address).units;
-        const auto found = std::ranges::lower_bound(merge->merged, units, {}, &MergedRecord::units);
+        const auto found = std::ranges::lower_bound(merge->merged, units, {}, MergedRecord::Units());
         return found != merge->merged.end() && found->units() == units ? &*found : nullptr;
     }
     size_t bytes() const { return superseded.bytes() + (frozen == nullptr ? 0 : frozen->bytes()); }

@@ -1,6 +1,7 @@
 // Lets a cluster keep its own data with each table.
 //
-// Thread rule: called by the thread that merges, with no lock held.
+// Thread rule: called by the threads that merge, with no lock held. Several builders may be in use at once,
+// each by one thread at a time.
 #pragma once
 
 #include <cstdint>

@@ -15,6 +15,11 @@ constexpr int64_t kPauseAfterFailureNs = 1'000'000'000;  // of all merges
 constexpr int64_t kShardRetryNs = 10'000'000'000;
 constexpr int64_t kDamagedShardRetryNs = 600'000'000'000;
 constexpr uint64_t kMaxSpareDiskBytes = 4 << 20;
+constexpr uint64_t kMaxmemoryPerWriter = 32 << 20;  // eight times what it needs
+
+size_t max_writers(uint64_t maxmemory) {
+    return maxmemory == 0 ? kShards : std::max<size_t>(maxmemory / kMaxmemoryPerWriter, 1);
+}
 
 }  // namespace
 
@@ -167,7 +172,9 @@ void TableMerger::plan(MergeConditions conditions, int64_t now_ns) {
     if (job_ || due.shards.empty()) return;
     has_merged_under_load_ |= !conditions.is_idle;
     const bool may_grow = std::ranges::any_of(due.shards, [&](ShardId shard) { return loads[shard].grows; });
-    job_.emplace(context_, std::move(due.shards), MergeJob::Terms{may_grow ? floor : min_spare_bytes()});
+    const MergeJob::Terms terms{.spare_disk_bytes = may_grow ? floor : min_spare_bytes(),
+                                .max_writers = max_writers(conditions.maxmemory)};
+    set_job(std::make_shared<MergeJob>(context_, std::move(due.shards), terms));
 }
 
 Result<bool> TableMerger::merge_step(MergeConditions conditions) {
@@ -194,6 +201,18 @@ Result<bool> TableMerger::merge_step(MergeConditions conditions) {
 
 // ---- running
 
+bool TableMerger::help() {
+    std::unique_lock lock(job_mutex_);
+    const std::shared_ptr<MergeJob> job = job_;
+    lock.unlock();
+    return job != nullptr && job->help();
+}
+
+void TableMerger::set_job(std::shared_ptr<MergeJob> job) {
+    const std::lock_guard guard(job_mutex_);
+    job_.swap(job);
+}
+
 /// The job stays after an error.
 Result<void> TableMerger::job_step() {
     auto stepped = job_->step();
@@ -209,7 +228,7 @@ void TableMerger::end_job() {
         merges_.fetch_add(1, std::memory_order_relaxed);
         bytes_written_.fetch_add(table.bytes, std::memory_order_relaxed);
     }
-    job_.reset();
+    set_job(nullptr);
     surveyed_at_ns_ = 0;
 }
 
@@ -238,7 +257,7 @@ Result<void> TableMerger::merge_all(Scope scope) {
 /// No job may be running.
 Result<void> TableMerger::merge_now(std::vector<ShardId> shards, const MergeJob::Terms& terms) {
     while (!shards.empty()) {
-        job_.emplace(context_, shards, terms);
+        set_job(std::make_shared<MergeJob>(context_, shards, terms));
         const uint64_t before = merges_.load(std::memory_order_relaxed);
         while (job_) {
             if (auto stepped = job_step(); !stepped) {

@@ -1,14 +1,13 @@
 // The background work on tables: it settles the shards after a start, and then runs the merges that the
 // policy (merge_policy.h) asks for.
 //
-// Thread rule: the getters are for any thread. All else needs mutex() and no shard's lock, and blocks on the
-// disk.
+// Thread rule: the getters and help() are for any thread. All else needs mutex(). Except for the getters,
+// calls hold no shard's lock, and block on the disk.
 #pragma once
 
 #include <atomic>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <vector>
 
 #include "base/time.h"
@@ -38,6 +37,8 @@ class TableMerger {
     /// Does a bounded part of a merge that is due. Returns false when there is nothing to do now. The shards
     /// must be settled, and the log on. It sets `is_idle` by itself if the log doesn't grow.
     Result<bool> merge_step(MergeConditions conditions);
+    /// As Store::help_merge().
+    bool help();
     enum class Scope : uint8_t {
         changed,  // every shard that has changed
         tables,   // every table that can be read, after the log got a new base
@@ -63,6 +64,7 @@ class TableMerger {
     uint64_t free_disk_bytes() const;
     uint64_t compaction_room(uint64_t free_bytes) const;
     Result<void> merge_now(std::vector<ShardId> shards, const MergeJob::Terms& terms);
+    void set_job(std::shared_ptr<MergeJob> job);
     Result<void> job_step();
     void end_job();
 
@@ -75,7 +77,8 @@ class TableMerger {
     std::vector<bool> is_unsettled_;
     unsigned next_unsettled_ = 0;
     std::vector<std::unique_ptr<ShardSettling>> settlings_;  // by shard
-    std::optional<MergeJob> job_;
+    std::mutex job_mutex_;  // helpers read job_ under it, so a change needs both mutexes
+    std::shared_ptr<MergeJob> job_;
     std::vector<int64_t> retry_at_ns_;  // by shard, after a failure
     int64_t paused_until_ns_ = 0;
     int64_t surveyed_at_ns_ = 0;

@@ -80,7 +80,7 @@ void TableSet::install(ShardTier& tier, std::shared_ptr<const Table> file, const
     if (old != nullptr && old->forgets_damage() && tier.table->is_damaged()) tier.table->forget_damage();
     const bool was_put_back = old != nullptr && old->is_missing() && old->file() != nullptr;
     if (was_put_back || (old != nullptr && old->has_damaged_block())) tier.table->want_recount();
-    // Copied outside the mutex: only the thread that merges replaces the list.
+    // Copied outside the mutex: tables are installed one at a time.
     std::shared_ptr<const Tables> before = tables();
     const auto after = std::make_shared<Tables>(*before);
     (*after)[listing.shard] = tier.table;

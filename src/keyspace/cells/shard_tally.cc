@@ -140,7 +140,7 @@ void ShardTally::add_to(ClusterCore& cluster, ShardId shard) const {
         }
         MerkleForest& forest = cluster.forest_of(copies);
         for (unsigned i = 0; i < kSlotsPerShard; ++i) {
-            const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + i);
+            const auto slot = slot_in_shard(shard, i);
             const auto before = forest.leaves(slot);
             for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
                 forest.correct(slot, leaf, before[leaf] ^ tree.leaves[i * kLeavesPerSlot + leaf]);

@@ -174,6 +174,11 @@ class ClusterCore {
     MerkleForest& forest_of(Copies copies) {
         return copies == kAllOwners ? forest : placement.kind(copies)->forest;
     }
+    uint64_t slot_hash_of_all_keys(SlotId slot) const {
+        uint64_t hash = forest.slot_hash(slot);
+        for (const auto& kind : placement.kinds()) hash ^= kind->forest.slot_hash(slot);
+        return hash;
+    }
     ClusterCounters counters;
     /// The `databases` directive. Set before the data is loaded.
     unsigned databases = 1;
@@ -190,6 +195,8 @@ class ClusterCore {
     SwapState swaps;
     /// Of a cell of so many bytes replicas are sent what a write has changed in it. Set before the node serves.
     size_t least_patched = 2048;
+    /// A foreign shard with so many cells is compared with its owners before its keys are offered.
+    int64_t least_compared_foreign_cells = 256;
     /// Writes that nobody waits for make a link send once in so many ms at most. Set before the node serves.
     int64_t coalesce_ms = 5;
     /// A collection of this weight goes into pages (repl/paged/paged_cell.h).

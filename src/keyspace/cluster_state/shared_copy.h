@@ -21,6 +21,11 @@ inline Copies least_shared(const RingTable& ring, ShardId shard, NodeId one, Nod
     return rank == kAllOwners ? kAllOwners : static_cast<Copies>(rank + 1);
 }
 
+inline bool is_shared(const KeyPlacement& placement, const RingTable& ring, Copies least,
+                      std::string_view key) {
+    return placement.copies(key) >= least && !is_linearizable_cell(ring, key);
+}
+
 class SharedCopy final : public ExchangeCopy {
   public:
     SharedCopy(ExchangeCopy& copy, const ClusterCore& cluster, Copies least)
@@ -45,12 +50,23 @@ class SharedCopy final : public ExchangeCopy {
         });
         return all;
     }
+    ShardSize size(ShardId shard) const override {
+        ShardSize size = copy_.size(shard);
+        for (const auto& kind : placement_.kinds())
+            if (kind->copies < least_)
+                size.bytes -= std::min<uint64_t>(size.bytes, kind->amounts[shard].bytes.load());
+        return size;
+    }
+    bool has_time() override { return copy_.has_time(); }
     bool list(const KeyRange& range, std::vector<KeyDigest>& out) override {
         if (!copy_.list(range, out)) return false;
-        keep_shared(out);
+        const auto topology = cluster_.topology();
+        std::erase_if(out, [&](const KeyDigest& key) {
+            return !is_shared(placement_, *topology->ring, least_, key.key);
+        });
         return true;
     }
-    void prepare_listing(SlotId slot) override { copy_.prepare_listing(slot); }
+    void prepare_listing(const KeyRange& range) override { copy_.prepare_listing(range); }
     void begin_comparison(SlotId slot) override { copy_.begin_comparison(slot); }
     Read read(std::string_view key, std::string& cell) override { return copy_.read(key, cell); }
     bool merge(std::string_view key, std::string_view cell) override { return copy_.merge(key, cell); }
@@ -58,12 +74,6 @@ class SharedCopy final : public ExchangeCopy {
     size_t max_item_bytes() const override { return copy_.max_item_bytes(); }
 
   private:
-    void keep_shared(std::vector<KeyDigest>& out) const {
-        if (!placement_.is_plain())
-            std::erase_if(out, [&](const KeyDigest& key) { return placement_.copies(key.key) < least_; });
-        if (const auto topology = cluster_.topology(); has_linearizable_cells(*topology->ring))
-            std::erase_if(out, [&](const KeyDigest& key) { return is_linearizable_cell(*topology->ring, key.key); });
-    }
     /// Of those that fewer owners keep; the copy's own is of the others.
     template <class Visit>
     void for_each_forest(Visit visit) const {

@@ -59,6 +59,7 @@ void BusExecutor::run(const CommandSpec* spec, const std::vector<std::string_vie
     request.spec = spec;
     request.words.assign(words.begin(), words.end());
     request.settings = settings;
+    request.settings.has_neighbour = false;
     request.sink = std::move(sink);
     waiting_bytes_ += bytes_of(request);
     queue_.push_back(std::move(request));
@@ -88,6 +89,14 @@ bool BusExecutor::has_work() const {
     return !queue_.empty() || client_->pause != Pause::none || !client_->retry.empty();
 }
 
+bool BusExecutor::has_moving_fetch() {
+    constexpr size_t kMinRecords = 64;  // fewer take long only on a faulty disk, which mustn't be waited for
+    constexpr unsigned kMinTicks = 3;
+    const size_t fetched = client_->fetch.pins().size();
+    fetching_ticks_ = fetched < kMinRecords ? 0 : fetching_ticks_ + 1;
+    return std::exchange(fetched_at_tick_, fetched) < fetched && fetching_ticks_ >= kMinTicks;
+}
+
 void BusExecutor::keep_until_answered(const std::shared_ptr<void>& mark) {
     marked_ = queue_.size() + sinks_.size();
     mark_ = marked_ == 0 ? nullptr : mark;
@@ -103,6 +112,7 @@ size_t BusExecutor::bytes_of(const Request& request) {
 
 bool BusExecutor::start(const CommandSpec* spec, const std::vector<std::string_view>& words,
                         const Settings& settings) {
+    fetching_ticks_ = 0;
     ClientState& state = *client_->state;
     state.protocol.store(settings.resp3 ? 3 : 2, std::memory_order_relaxed);
     client_->reply.set_protocol(settings.resp3 ? 3 : 2);
@@ -129,9 +139,11 @@ bool BusExecutor::start(const CommandSpec* spec, const std::vector<std::string_v
     else
         prepare(worker_, state, command);
     state.port_view = view_of_forwarded(command.spec, settings.trace.flags);
+    command.has_neighbour = settings.has_neighbour && command.one_key;
     const size_t mark = client_->output.size();
     const bool go_on = client_->run_one(command);
-    release_batch(worker_);
+    const bool shares_frame = command.has_neighbour && worker_.frame.is_open();
+    if (!shares_frame || !go_on || client_->called_wait != nullptr) release_batch(worker_);
     client_->end_call(mark);
     if (client_->retry.empty()) client_->waits_until.reset();
     return go_on;

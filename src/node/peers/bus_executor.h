@@ -25,8 +25,6 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     /// `reply`: RESP, or the raw bytes of an internal command.
     using Sink = InlineFunction<void(std::string_view reply)>;
     struct Settings : RequestOptions {
-        Settings() = default;  // g++ 12 warns wrongly about `{}` for an aggregate with this base
-
         TraceRoute trace;
         bool resp3 = false;
         bool readonly = false;
@@ -35,6 +33,9 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
         std::optional<std::string> origin_user = std::nullopt;  // who sent it, if that's known
         bool local = false;    // its client is on this machine
         bool aborts = false;   // a transaction that has a command which may not run here
+        /// The caller has another command on this shard. If this one runs at once, it may leave its log frame
+        /// open and its shard locked (SharedFrame). The caller must then release the locks.
+        bool has_neighbour = false;
         std::shared_ptr<WriteAcks> writes =
             nullptr;  // where its writes are counted; null: this connection's own
     };
@@ -56,6 +57,9 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     void keep_until_answered(const std::shared_ptr<void>& mark);
     /// Something has yet to run; replies that wait don't count.
     bool has_work() const;
+    /// Call it once a tick. True if the running command has been fetching the pages of a large value for
+    /// several ticks, and has got more of them since the last call.
+    bool has_moving_fetch();
     /// Of commands that haven't begun.
     size_t waiting_bytes() const { return waiting_bytes_; }
     /// True if so much waits that a peer must try again later.
@@ -101,6 +105,8 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     std::shared_ptr<void> mark_;
     size_t marked_ = 0;  // commands that it is kept for
     HasRoom has_room_;   // empty: replies are not paced
+    size_t fetched_at_tick_ = 0;   // records, of the running command
+    unsigned fetching_ticks_ = 0;  // of that command
 };
 
 using MakeExecutor = std::function<std::unique_ptr<BusExecutor>()>;

@@ -107,11 +107,11 @@ bool Fencing::passes_below_gc_epoch(const PeerLink& link, const BusFrameHead& he
     switch (kind) {
         case BusKind::merge:
         case BusKind::read:
+        case BusKind::exchange:
             return !plans_.ring().is_member(link.peer) && head.epoch >= plans_.ring().epoch();
         case BusKind::patch:
         case BusKind::ack:
         case BusKind::read_reply:
-        case BusKind::exchange:
         case BusKind::exchange_reply:
             return false;
         default:

@@ -31,6 +31,14 @@ class LinkExecutors {
     void on_link_down(LinkNumber link) { by_link_.erase(link); }
     void clear() { by_link_.clear(); }
 
+    /// As BusExecutor::has_moving_fetch(), for any of them.
+    bool has_moving_fetch() {
+        bool found = false;
+        for (const auto& [link, executors] : by_link_)
+            for (const auto& executor : executors)
+                found |= executor != nullptr && executor->has_moving_fetch();
+        return found;
+    }
     /// Makes each executor keep `mark` until its present requests are answered.
     void keep_until_done(const std::shared_ptr<void>& mark) {
         for (const auto& [link, executors] : by_link_)

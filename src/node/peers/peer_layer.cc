@@ -39,6 +39,7 @@ PeerLayer::PeerLayer(WorkerCore& worker, std::function<void()> flush_batches,
       invalidations(worker.node.tracking, cluster, links, clock, worker.clients),
       subscribers(worker, plans, links, clock, invalidations),
       ops(clock, cluster.extensions),
+      steps(local, ops),
       handover(cluster, plans, ops, clock, worker.clients, paused),
       runner(make_executor, local, cluster, links),
       executors(make_executor) {}

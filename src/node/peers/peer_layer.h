@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 
+#include "node/peers/background_steps.h"
 #include "node/peers/consistency_levels.h"
 #include "node/peers/event_relay.h"
 #include "node/peers/fencing.h"
@@ -82,6 +83,7 @@ struct PeerLayer {
     InvalidationRelay invalidations;
     SubscriberSync subscribers;
     PendingOps ops;
+    BackgroundSteps steps;
     HandoverGate handover;
     LocalRunner runner;
     LinkExecutors executors;

@@ -4,6 +4,7 @@
 
 #include <charconv>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/mutant.h"
@@ -62,7 +63,15 @@ BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& me
 
 }  // namespace
 
-void ForwardServer::serve(PeerLink& link, const ForwardMessage& message, const KeyRef& hashed) {
+void ForwardServer::serve(PeerLink& link, const ForwardMessage& message, const ArrivedMessage& arrived) {
+    // Releasing the lock appends the log frame, which only the commands of one session may share.
+    if (std::exchange(last_session_, message.session) != message.session) peers_.local.release_locks();
+    run(link, message, arrived);
+    if (!arrived.has_neighbour) peers_.local.release_locks();
+}
+
+void ForwardServer::run(PeerLink& link, const ForwardMessage& message, const ArrivedMessage& arrived) {
+    const KeyRef& hashed = arrived.key;
     ClusterCounters::add(peers_.cluster.counters.forwards_served);
     const int64_t deadline_ms = peers_.local.clock().deadline_from(link.version(), message.deadline_ms);
     if (peers_.may_be_too_late({link.number, message.op}, deadline_ms) && !mutant("late-forward-run"))
@@ -71,6 +80,8 @@ void ForwardServer::serve(PeerLink& link, const ForwardMessage& message, const K
         return answer(link.number, message.op, status);
     BusExecutor::Settings settings = settings_of(link, message);
     settings.deadline_ms = deadline_ms;
+    settings.arrived_ms = peers_.clock.now_ms();
+    settings.has_neighbour = arrived.has_neighbour && !message.transaction;
     if (__builtin_expect(renamed_.any(), 0)) {
         const std::string_view removed = removed_command(message);
         if (!removed.empty() && !message.transaction) {

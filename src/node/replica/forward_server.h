@@ -7,6 +7,7 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "node/peers/peer_layer.h"
@@ -22,10 +23,11 @@ class ForwardServer {
     ForwardServer(PeerLayer& peers, PeerSessions& sessions, const RenamedCommands& renamed)
         : peers_(peers), sessions_(sessions), renamed_(renamed) {}
 
-    /// `hashed` is ArrivedMessage::key.
-    void serve(PeerLink& link, const ForwardMessage& message, const KeyRef& hashed);
+    /// If the message has a neighbour, its shard may stay locked for that one, and they share a log frame.
+    void serve(PeerLink& link, const ForwardMessage& message, const ArrivedMessage& arrived);
 
   private:
+    void run(PeerLink& link, const ForwardMessage& message, const ArrivedMessage& arrived);
     BusStatus admit(const PeerLink& link, const ForwardMessage& message, const KeyRef& hashed);
     std::string_view removed_command(const ForwardMessage& message) const;
     BusExecutor::Sink reply_sink(LinkNumber link, const ForwardMessage& message, const KeyRef& hashed);
@@ -34,6 +36,7 @@ class ForwardServer {
     PeerLayer& peers_;
     PeerSessions& sessions_;
     const RenamedCommands& renamed_;
+    uint64_t last_session_ = 0;
 };
 
 }  // namespace torc

@@ -16,6 +16,7 @@ struct ArrivedMessage {
     KeyRef key;                   // its first key, if that was hashed for prefetching; else without bytes
     bool has_deltas = false;      // it is a merge with a delta among its changes
     bool wants_prefetch = false;  // it has a key, and doesn't continue the deltas of the message before it
+    bool has_neighbour = false;   // it and the next message are forwarded commands on one shard
 };
 
 /// Hashes `key`, unless `hashed` is that very key already.

@@ -77,6 +77,7 @@ bool PeerSessions::has_moving_backlog(int64_t due_before_ms) {
             const bool has_queue = session.executor->waiting_bytes() != 0;
             session.moving_ticks = has_moved && has_queue ? session.moving_ticks + 1 : 0;
             found |= session.moving_ticks >= kMovingTicks && running.deadline_ms < due_before_ms;
+            found |= session.executor->has_moving_fetch();
         }
     }
     return found;

@@ -34,7 +34,7 @@ class PeerSessions {
     void on_timer();
     /// Once per timer tick. True if a session's queue keeps moving, but has got to a command whose deadline
     /// is before `due_before_ms` (cluster time). A queue that waits for one timeout after another doesn't
-    /// count.
+    /// count. Also true for BusExecutor::has_moving_fetch().
     bool has_moving_backlog(int64_t due_before_ms);
     /// Wakes the executors whose link has drained.
     void wake_paced() {

@@ -5,16 +5,27 @@
 #include <string>
 
 #include "base/bytes/coding.h"
-#include "node/leaderless/repair/shard_sync.h"
+#include "keyspace/cluster_state/reaping_rounds.h"
+#include "node/leaderless/repair/exchanges.h"
 #include "node/linearizable/leader/leader_messages.h"
 #include "repl/cell/cell_delta.h"
 
 namespace torc {
+namespace {
 
-ReplicaServer::ReplicaServer(PeerLayer& peers, ShardSync& sync, const MakeExecutor& make_executor,
+bool are_neighbours(const ArrivedMessage& first, const ArrivedMessage& second) {
+    const auto is_keyed_command = [](const ArrivedMessage& arrived) {
+        return arrived.message.kind == BusKind::forward && !arrived.key.bytes.empty();
+    };
+    return is_keyed_command(first) && is_keyed_command(second) && first.key.shard() == second.key.shard();
+}
+
+}  // namespace
+
+ReplicaServer::ReplicaServer(PeerLayer& peers, Exchanges& exchanges, const MakeExecutor& make_executor,
                              const RenamedCommands& renamed)
     : peers_(peers),
-      sync_(sync),
+      exchanges_(exchanges),
       answers_(peers.local, peers.links),
       acks_(peers, answers_),
       successors_(peers, answers_),
@@ -53,7 +64,10 @@ void ReplicaServer::prefetch(std::span<ArrivedMessage> messages) const {
     const Store& store = peers_.local.store();
     const KeyRef none;
     for (size_t i = 0; i < messages.size() + kTablesAhead; ++i) {
-        if (i < messages.size()) hash_first_key(messages[i], i == 0 ? none : messages[i - 1].key);
+        if (i < messages.size()) {
+            hash_first_key(messages[i], i == 0 ? none : messages[i - 1].key);
+            if (i != 0) messages[i - 1].has_neighbour = are_neighbours(messages[i - 1], messages[i]);
+        }
         if (i >= kTablesAhead && messages[i - kTablesAhead].wants_prefetch)
             store.prefetch_bucket(0, messages[i - kTablesAhead].key);
     }
@@ -99,7 +113,7 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
             return true;
         case BusKind::forward:
             if (!decode_forward_into(forward_, body)) return false;
-            forwards_.serve(link, forward_, arrived.key);
+            forwards_.serve(link, forward_, arrived);
             return true;
         case BusKind::session_end:
             return if_decoded(decode_fixed<SessionEnd>(body),
@@ -129,19 +143,17 @@ void ReplicaServer::serve_exchange(const Sender& from, const ExchangeMessage& me
     // A new replica is filled only by nodes that have the move's ring. After a restart, any other could back
     // a coordinator that has missed the move.
     const bool lacks_ring = peers_.own_copy.uses_backing() && from.epoch > peers_.plans.ring().epoch();
-    // A node outside the ring may take itself for an owner, and push keys that were deleted long ago.
-    std::optional<std::string> bytes;
-    if (peers_.plans.ring().is_member(link.peer))
-        bytes = lacks_ring ? std::string() : sync_.answer(link.peer, message.least, message.bytes);
-    ExchangeMessage reply;
-    reply.op = message.op;
-    if (!bytes)
-        reply.status = BusStatus::refused;
-    else if (bytes->empty())
-        reply.status = BusStatus::later;
-    else
-        reply.bytes = *bytes;
-    append_message(peers_.links.frame_of(link), reply, true);
+    const auto decline = [&](BusStatus status) {
+        append_message(peers_.links.frame_of(link), ExchangeMessage{message.op, status, {}}, true);
+    };
+    if (!peers_.plans.ring().is_member(link.peer)) {
+        // A node outside the ring may take itself for an owner, and push keys that were deleted long ago.
+        if (!message.is_for_handoff) return decline(BusStatus::refused);
+        ReapingRounds& rounds = *peers_.cluster.rounds;
+        if (rounds.in_use() && !link.standing.is_below_gc_epoch) rounds.wait_for_leaver();
+    }
+    if (lacks_ring || peers_.local.is_loading()) return decline(BusStatus::later);
+    exchanges_.serve(link, message);
 }
 
 }  // namespace torc

@@ -4,7 +4,7 @@
 //   read                   ReadServer
 //   forward, session_end   ForwardServer, PeerSessions
 //   sync                   LoggedAnswers
-//   exchange               ShardSync
+//   exchange               Exchanges
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -20,11 +20,11 @@
 
 namespace torc {
 
-class ShardSync;
+class Exchanges;
 
 class ReplicaServer {
   public:
-    ReplicaServer(PeerLayer& peers, ShardSync& sync, const MakeExecutor& make_executor,
+    ReplicaServer(PeerLayer& peers, Exchanges& exchanges, const MakeExecutor& make_executor,
                   const RenamedCommands& renamed);
 
     /// Hashes the messages' first keys and prefetches their buckets and the first records, as for a client's
@@ -63,7 +63,7 @@ class ReplicaServer {
     void serve_exchange(const Sender& from, const ExchangeMessage& message);
 
     PeerLayer& peers_;
-    ShardSync& sync_;
+    Exchanges& exchanges_;
     LoggedAnswers answers_;
     MergeAcks acks_;
     SuccessorMerger successors_;

@@ -44,11 +44,12 @@ Routed BackingWaits::hold(const RouteInput& in, std::function<bool()> can_go_on)
 bool BackingWaits::should_pass_on(const ClientCore& client, const ShardPlan& plan, ShardId shard) const {
     const Replica& coordinator = plan.replicas[static_cast<size_t>(plan.best)];
     // Two nodes with different rings may each take the other for the coordinator. Without a pause, they would
-    // exchange the write hundreds of times, and each hop needs an executor.
+    // exchange the write hundreds of times, and each hop needs an executor. The pause counts from the
+    // arrival, so that the writes of a pipeline don't each take it in turn.
     constexpr int64_t kPauseBeforeReturnMs = 20;
     const RequestOptions& request = client.cluster.request;
     if (request.relayed && request.source.origin == coordinator.id &&
-        peers_.paused.waited_ms(client, PauseReason::backing) < kPauseBeforeReturnMs)
+        peers_.clock.now_ms() < request.arrived_ms + kPauseBeforeReturnMs)
         return false;
     return !plan.self_owns() || !coordinator.local ||
            peers_.cluster.promises.is_renewing(coordinator.id, shard, peers_.clock.now_ms());

@@ -1,7 +1,7 @@
 #include "node/routing/gather.h"
 
 #include <algorithm>
-#include <unordered_set>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "base/cluster_errors.h"
 #include "commands/errors.h"
@@ -118,11 +118,15 @@ std::optional<std::string> Gather::elements_in_order() const {
 }
 
 std::optional<std::string> Gather::distinct_elements() const {
-    std::unordered_set<std::string_view> seen;
+    const auto has_elements = [](const Part& part) { return part.reply != "*0\r\n"; };
+    const bool is_one_list = std::ranges::count_if(parts_, has_elements) == 1;
+    boost::unordered_flat_set<std::string_view, std::hash<std::string_view>> seen;
     std::string names;
     for (const Part& part : parts_) {
         std::vector<std::string_view> elements;
         if (!split_array(part.reply, elements)) return std::nullopt;
+        if (is_one_list && !elements.empty()) return part.reply;  // a node names each key once
+        seen.reserve(seen.size() + elements.size());
         for (const std::string_view element : elements)
             if (seen.insert(element).second) names += element;
     }

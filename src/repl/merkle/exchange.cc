@@ -14,7 +14,8 @@
 namespace torc {
 namespace {
 
-constexpr size_t kFetchedAhead = 256;  // keys
+/// Reading one key costs about as much as listing thirty, so a small copy is cheaper to confirm key by key.
+constexpr uint64_t kMaxListedPerConfirmedByte = 16;
 
 /// Two copies of a collection may have their elements in different orders.
 bool are_alike(std::string_view one, std::string_view other) {
@@ -26,7 +27,9 @@ bool are_alike(std::string_view one, std::string_view other) {
 }  // namespace
 
 struct Exchange::Impl {
-    Impl(ExchangeCopy& of, ShardId of_shard) : copy(of), shard(of_shard) {}
+    Impl(ExchangeCopy& of, ShardId of_shard, Terms with) : copy(of), shard(of_shard), terms(std::move(with)) {
+        suspects.fill(UINT16_MAX);
+    }
 
     struct Arrived {
         std::string key, cell;
@@ -35,17 +38,29 @@ struct Exchange::Impl {
 
     ExchangeCopy& copy;
     const ShardId shard;
+    const Terms terms;
     ExchangeStats stats;
     bool was_equal = false;
     bool failed = false;
     bool pushes = true;
 
     // What was asked last, until its reply has come.
-    enum class Asked : uint8_t { nothing, roots, leaves, ranges, pull, push };
+    enum class Asked : uint8_t { nothing, roots, stream, leaves, ranges, pull, push };
     Asked asked = Asked::nothing;
     bool begun = false;
     std::string request;  // built, not yet fetched
     uint16_t slots_asked = 0;
+    // The leaves of each slot that have differed at each look.
+    std::array<uint16_t, kSlotsPerShard> suspects{};
+    uint16_t slots_unexplained = 0;  // they are listed whole, and no key of them has differed so far
+    bool is_outside_tables = false;  // of the ranges; the leaves are compared again after them
+
+    bool has_streamed = false;
+    std::optional<uint64_t> stream_cursor;  // while more pages are to be asked for
+    std::string stream_bytes;
+    std::vector<KeyAndCell> streamed;  // refers into them
+    size_t streamed_merged = 0;
+
     std::vector<std::string> keys_asked;  // of a pull or push
 
     std::vector<KeyRange> ranges;  // that may differ; the next at the back
@@ -61,6 +76,7 @@ struct Exchange::Impl {
     // ---- what goes out
     State next();
     State ask(Asked what, std::string bytes);
+    State ask_roots();
     State ask_leaves();
     State ask_ranges();
     State ask_pull();
@@ -69,6 +85,7 @@ struct Exchange::Impl {
     // ---- what comes in
     bool take_reply(std::string_view bytes);
     bool take_roots(std::string_view bytes);
+    bool take_streamed(std::string_view bytes);
     bool take_leaves(std::string_view bytes);
     bool take_ranges(std::string_view bytes);
     bool take_pulled(std::string_view bytes);
@@ -77,17 +94,19 @@ struct Exchange::Impl {
     template <class Queue, class KeyOf>
     void fetch(const Queue& queue, KeyOf key_of) {
         std::vector<std::string_view> keys;
-        for (size_t i = 0; i < std::min(queue.size(), kFetchedAhead); ++i) keys.push_back(key_of(queue[i]));
+        for (size_t i = 0; i < std::min(queue.size(), kFetchedKeys); ++i) keys.push_back(key_of(queue[i]));
         copy.fetch(keys);
     }
     /// What is left of keys_asked behind the first `done` goes back to the front of the queue.
     void put_back(std::deque<std::string>& queue, size_t done);
 
     // ---- comparing and joining; false: something can't be had now
+    bool merge_streamed();
     bool join_arrived();
     bool compare_ranges();
     void compare_range(const KeyRange& range, const RangeContent& theirs, const LeafListing& listing);
     void compare(std::span<const LeafListing::Entry> ours, std::span<const ListedKey> theirs);
+    void note_difference(const KeyDigest* ours, const ListedKey* theirs);
     bool page_is_full() const { return to_pull.size() + to_push.size() >= kPageKeys; }
 };
 
@@ -95,7 +114,9 @@ size_t ExchangeCopy::max_item_bytes() const {
     return kMaxExchangeItem;
 }
 
-Exchange::Exchange(ExchangeCopy& copy, ShardId shard) : impl_(std::make_unique<Impl>(copy, shard)) {}
+Exchange::Exchange(ExchangeCopy& copy, ShardId shard) : Exchange(copy, shard, {}) {}
+Exchange::Exchange(ExchangeCopy& copy, ShardId shard, Terms terms)
+    : impl_(std::make_unique<Impl>(copy, shard, std::move(terms))) {}
 Exchange::~Exchange() = default;
 
 void Exchange::stop_pushing() {
@@ -108,6 +129,10 @@ const ExchangeStats& Exchange::stats() const {
 
 bool Exchange::was_equal() const {
     return impl_->was_equal;
+}
+
+uint16_t Exchange::unexplained_slots() const {
+    return impl_->slots_unexplained;
 }
 
 Exchange::State Exchange::step() {
@@ -136,23 +161,32 @@ void Exchange::on_reply(std::string_view reply) {
 // ---- what goes out
 
 Exchange::State Exchange::Impl::next() {
-    if (!begun) {
-        begun = true;
-        return ask(Asked::roots, encode(RootsRequest{shard, copy.root(shard)}));
-    }
+    if (!merge_streamed()) return State::later;
+    if (stream_cursor) return ask(Asked::stream, encode(StreamRequest{shard, *stream_cursor}));
+    if (!begun) return ask_roots();
     if (slots_asked != 0) return ask_leaves();
     for (;;) {
         if (!join_arrived() || !compare_ranges()) return State::later;
         if (!to_pull.empty()) return ask_pull();
-        if (to_push.empty()) return ranges.empty() ? State::done : ask_ranges();
+        if (to_push.empty()) break;
         if (const State state = ask_push(); state != State::done) return state;
     }
+    if (!ranges.empty()) return ask_ranges();
+    if (!std::exchange(is_outside_tables, false)) return State::done;
+    for (unsigned i = 0; i < kSlotsPerShard; ++i)
+        slots_asked |= static_cast<uint16_t>((suspects[i] != 0) << i);
+    return slots_asked == 0 ? State::done : ask_leaves();
 }
 
 Exchange::State Exchange::Impl::ask(Asked what, std::string bytes) {
     asked = what;
     request = std::move(bytes);
     return State::request;
+}
+
+Exchange::State Exchange::Impl::ask_roots() {
+    begun = true;
+    return ask(Asked::roots, encode(RootsRequest{shard, copy.root(shard), terms.has_bulk_repair}));
 }
 
 Exchange::State Exchange::Impl::ask_leaves() {
@@ -186,7 +220,7 @@ Exchange::State Exchange::Impl::ask_push() {
     std::deque<std::string> cells;
     size_t bytes = 0;
     bool later = false;
-    while (!to_push.empty() && keys_asked.size() < kPageKeys) {
+    while (!to_push.empty() && keys_asked.size() < kPageKeys && !later) {
         std::string cell;
         const ExchangeCopy::Read read = copy.read(to_push.front(), cell);
         later = read == ExchangeCopy::Read::later;
@@ -204,6 +238,7 @@ Exchange::State Exchange::Impl::ask_push() {
         }
         if (too_large) ++stats.too_large;
         to_push.pop_front();
+        later = !copy.has_time();
     }
     if (keys_asked.empty()) return later ? State::later : State::done;
     PushRequest asking{.shard = shard, .cells = {}};
@@ -219,6 +254,8 @@ bool Exchange::Impl::take_reply(std::string_view bytes) {
             return false;
         case Asked::roots:
             return take_roots(bytes);
+        case Asked::stream:
+            return take_streamed(bytes);
         case Asked::leaves:
             return take_leaves(bytes);
         case Asked::ranges:
@@ -232,13 +269,38 @@ bool Exchange::Impl::take_reply(std::string_view bytes) {
 }
 
 bool Exchange::Impl::take_roots(std::string_view bytes) {
-    const auto reply = parse_reply(RootsRequest{}, bytes);
+    const auto reply = parse_reply(RootsRequest{.wants_size = terms.has_bulk_repair}, bytes);
     if (!reply) return false;
-    was_equal = reply->equal;
-    for (unsigned i = 0; i < kSlotsPerShard && !was_equal; ++i) {
-        const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + i);
-        if (copy.slot_hash(slot) != reply->slots[i]) slots_asked |= static_cast<uint16_t>(1u << i);
+    was_equal = reply->equal && !has_streamed;
+    if (reply->equal) return true;
+    const ShardSize ours = copy.size(shard), theirs = reply->size.value_or(ShardSize{});
+    if (terms.on_unconfirmed && theirs.bytes / kMaxListedPerConfirmedByte > ours.bytes) return false;
+    if (terms.may_stream && !has_streamed && theirs.bytes / 2 > ours.bytes) {
+        has_streamed = true;
+        stream_cursor = 0;
+        begun = false;
+        return true;
     }
+    is_outside_tables = ours.has_table && theirs.has_table && !terms.on_unconfirmed;
+    for (unsigned i = 0; i < kSlotsPerShard; ++i) {
+        const auto slot = slot_in_shard(shard, i);
+        if (copy.slot_hash(slot) == reply->slots[i])
+            suspects[i] = 0;
+        else
+            slots_asked |= static_cast<uint16_t>(1u << i);
+    }
+    return true;
+}
+
+bool Exchange::Impl::take_streamed(std::string_view bytes) {
+    stream_bytes = bytes;
+    auto reply = parse_reply(StreamRequest{shard, *stream_cursor}, stream_bytes);
+    if (!reply) return false;
+    streamed = std::move(reply->cells);
+    streamed_merged = 0;
+    stats.pulled += streamed.size();
+    stats.keys_differing += streamed.size();
+    stream_cursor = reply->next_cursor == 0 ? std::nullopt : std::optional(reply->next_cursor);
     return true;
 }
 
@@ -248,13 +310,17 @@ bool Exchange::Impl::take_leaves(std::string_view bytes) {
     size_t at = 0;
     for (unsigned i = 0; i < kSlotsPerShard; ++i) {
         if ((slots_asked >> i & 1) == 0) continue;
-        const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + i);
+        const auto slot = slot_in_shard(shard, i);
         copy.begin_comparison(slot);
         const auto ours = copy.leaves(slot);
         const auto& theirs = reply->slots[at++];
         for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf) {
-            if (ours[leaf] != theirs[leaf]) ranges.push_back({slot, static_cast<uint8_t>(leaf), 0, 0});
+            const auto bit = static_cast<uint16_t>(1u << leaf);
+            if (ours[leaf] == theirs[leaf] || (terms.on_unconfirmed && ours[leaf] == 0)) suspects[i] &= ~bit;
+            if ((suspects[i] & bit) != 0)
+                ranges.push_back({slot, static_cast<uint8_t>(leaf), 0, 0, is_outside_tables});
         }
+        if (suspects[i] != 0 && !is_outside_tables) slots_unexplained |= static_cast<uint16_t>(1u << i);
     }
     slots_asked = 0;
     return true;
@@ -297,8 +363,22 @@ void Exchange::Impl::put_back(std::deque<std::string>& queue, size_t done) {
 
 // ---- comparing and joining
 
+bool Exchange::Impl::merge_streamed() {
+    while (streamed_merged < streamed.size()) {
+        const KeyAndCell& item = streamed[streamed_merged];
+        if (!copy.merge(item.key, item.cell)) {
+            fetch(std::span(streamed).subspan(streamed_merged),
+                  [](const KeyAndCell& next) { return next.key; });
+            return false;
+        }
+        ++streamed_merged;
+        if (!copy.has_time()) return false;
+    }
+    return true;
+}
+
 bool Exchange::Impl::join_arrived() {
-    for (; !arrived.empty(); arrived.pop_front()) {
+    while (!arrived.empty()) {
         Arrived& item = arrived.front();
         if (!item.joined && !copy.merge(item.key, item.cell)) {
             fetch(arrived, [](const Arrived& waiting) { return std::string_view(waiting.key); });
@@ -309,6 +389,8 @@ bool Exchange::Impl::join_arrived() {
         const ExchangeCopy::Read read = copy.read(item.key, now);
         if (read == ExchangeCopy::Read::later) return false;
         if (read == ExchangeCopy::Read::found && !are_alike(now, item.cell)) to_push.push_back(std::move(item.key));
+        arrived.pop_front();
+        if (!copy.has_time()) return false;
     }
     return true;
 }
@@ -316,8 +398,9 @@ bool Exchange::Impl::join_arrived() {
 bool Exchange::Impl::compare_ranges() {
     if (ranges_reply.ranges.empty()) return true;
     LeafListing listing;
-    for (; compared < ranges_reply.ranges.size(); ++compared) {
+    for (const size_t first = compared; compared < ranges_reply.ranges.size(); ++compared) {
         if (page_is_full()) return true;
+        if (compared != first && !copy.has_time()) return false;
         const KeyRange& range = ranges_asked.ranges[compared];
         if (!listing.load(copy, range)) {
             list_soon(
@@ -325,7 +408,10 @@ bool Exchange::Impl::compare_ranges() {
                 std::span(ranges_asked.ranges).subspan(compared, ranges_reply.ranges.size() - compared));
             return false;
         }
+        const uint64_t differing = stats.keys_differing;
         compare_range(range, ranges_reply.ranges[compared], listing);
+        if (stats.keys_differing != differing)
+            slots_unexplained &= static_cast<uint16_t>(~(1u << range.slot % kSlotsPerShard));
     }
     if (ranges_reply.ranges.front().more) {
         after = ranges_reply.ranges.front().keys.back().key;
@@ -350,7 +436,7 @@ void Exchange::Impl::compare_range(const KeyRange& range, const RangeContent& th
     }
     const auto hashes = child_hashes(range, ours);
     for (unsigned i = 0; i < kRangeFanOut; ++i) {
-        if (hashes[i] == theirs.children[i]) continue;
+        if (hashes[i] == theirs.children[i] || (terms.on_unconfirmed && hashes[i] == 0)) continue;
         if (theirs.children[i] != 0) {
             narrowed.push_back(range.child(i));
         } else {
@@ -368,18 +454,28 @@ void Exchange::Impl::compare(std::span<const LeafListing::Entry> ours, std::span
             (o < ours.size() &&
              listed_before(ours[o].hash, ours[o].key.key, merkle_key_hash(theirs[t].key), theirs[t].key));
         if (only_ours) {
-            ++stats.keys_differing;
-            to_push.push_back(ours[o++].key.key);
+            note_difference(&ours[o++].key, nullptr);
             continue;
         }
         const bool both = o < ours.size() && ours[o].key.key == theirs[t].key;
         if (both) --stats.keys_compared;
-        if (!both || ours[o].key.digest != theirs[t].digest) {
-            ++stats.keys_differing;
-            to_pull.emplace_back(theirs[t].key);
-        }
+        if (!both || ours[o].key.digest != theirs[t].digest)
+            note_difference(both ? &ours[o].key : nullptr, &theirs[t]);
         if (both) ++o;
         ++t;
+    }
+}
+
+/// Null stands for a copy that lacks the key.
+void Exchange::Impl::note_difference(const KeyDigest* ours, const ListedKey* theirs) {
+    // A key that only one copy names may be in the other's table.
+    if (!is_outside_tables || (ours != nullptr && theirs != nullptr)) ++stats.keys_differing;
+    if (terms.on_unconfirmed) {
+        if (ours != nullptr) terms.on_unconfirmed(*ours);
+    } else if (theirs != nullptr) {
+        to_pull.emplace_back(theirs->key);
+    } else {
+        to_push.push_back(ours->key);
     }
 }
 

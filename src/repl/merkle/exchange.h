@@ -1,6 +1,6 @@
 // Anti-entropy between two replicas of a shard: finds the keys in which they differ at a cost in proportion
 // to the difference, and moves their cells both ways. The initiator drives; the responder answers each
-// request from its own copy and keeps no state.
+// request from its own copy and keeps no state between requests.
 //
 //   initiator                                   responder
 //   roots {root}                          ->    equal, or its 16 slot hashes
@@ -13,6 +13,12 @@
 // What differs on both sides is pulled and joined first, and pushed only when the join isn't what the peer
 // sent. The bytes: exchange_message.h.
 //
+// Listing a leaf reads its slot's part of the table. So two cheaper steps may come first. Both only guess at
+// the difference, and the trees are compared again after them:
+//
+//   - A copy that is less than half as large as the peer's gets all the peer's cells as a stream.
+//   - If both copies have a table, the keys outside the tables are compared, which are the recent writes.
+//
 // A core: requests out, replies in; the caller carries them (any order between shards, one request at a time
 // within one exchange) and may abandon an exchange at any moment. Bounded: a page has at most kPageKeys keys
 // and kPageBytes bytes, or one item that is larger. One exchange is one pass: what changes meanwhile may be
@@ -24,8 +30,8 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -44,6 +50,11 @@ struct KeyDigest {
     friend bool operator==(const KeyDigest&, const KeyDigest&) = default;
 };
 
+struct ShardSize {
+    uint64_t bytes = 0;  // of keys and cells
+    bool has_table = false;
+};
+
 /// This node's copy, as an exchange needs it. Implemented by node/; tests use a map.
 class ExchangeCopy {
   public:
@@ -53,11 +64,14 @@ class ExchangeCopy {
     virtual uint64_t root(ShardId shard) const { return forest().root(shard); }
     virtual uint64_t slot_hash(SlotId slot) const { return forest().slot_hash(slot); }
     virtual std::array<uint64_t, kLeavesPerSlot> leaves(SlotId slot) const { return forest().leaves(slot); }
+    virtual ShardSize size(ShardId /*shard*/) const { return {}; }
+    /// Called after each key or range. False makes the caller stop with "later", so that clients get a turn.
+    virtual bool has_time() { return true; }
     /// The keys of a range with their digests, as of any moment since the slot's last begin_comparison().
     /// False: can't be had now (locked, or on its way from the disk); ask again.
     virtual bool list(const KeyRange& range, std::vector<KeyDigest>& out) = 0;
-    /// The slot will be listed soon. The next fetch() may read it together with others.
-    virtual void prepare_listing(SlotId /*slot*/) {}
+    /// The range will be listed soon. The next fetch() may read its slot together with others.
+    virtual void prepare_listing(const KeyRange& /*range*/) {}
     /// Both ends of an exchange call this before they list any of the slot's keys.
     virtual void begin_comparison(SlotId /*slot*/) {}
     enum class Read : uint8_t { found, absent, later };
@@ -83,7 +97,19 @@ class Exchange {
     static constexpr size_t kPageKeys = 4096;
     static constexpr size_t kPageBytes = 256 * 1024;
 
+    /// So many keys are given to ExchangeCopy::fetch() at once.
+    static constexpr size_t kFetchedKeys = 512;
+
+    struct Terms {
+        /// The peer has bus_since::kBulkRepair. The next two need that.
+        bool has_bulk_repair = false;
+        bool may_stream = false;
+        /// If set, no cell moves. It is told each key of this copy that the peer may not have with that
+        /// digest. The exchange fails if the peer's copy is so much larger that listing it doesn't pay.
+        std::function<void(const KeyDigest&)> on_unconfirmed = nullptr;
+    };
     Exchange(ExchangeCopy& copy, ShardId shard);
+    Exchange(ExchangeCopy& copy, ShardId shard, Terms terms);
     ~Exchange();
 
     enum class State : uint8_t { request, waiting, later, done, failed };
@@ -97,14 +123,12 @@ class Exchange {
     const ExchangeStats& stats() const;
     /// True when both were equal at the first look.
     bool was_equal() const;
+    /// A bit for each slot of the shard whose trees differed although none of its keys did.
+    uint16_t unexplained_slots() const;
 
   private:
     struct Impl;
     std::unique_ptr<Impl> impl_;
 };
-
-/// The responder's side: nothing when the request makes no sense or asks for too large a cell; an empty
-/// string when it can't be answered at the moment (the caller tries again, or drops it).
-std::optional<std::string> answer_exchange(ExchangeCopy& copy, std::string_view request);
 
 }  // namespace torc

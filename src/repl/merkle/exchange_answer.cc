@@ -1,11 +1,10 @@
-// The responder's side of an exchange: each request is answered from the copy as it is now.
+#include "repl/merkle/exchange_answer.h"
+
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/mutant.h"
-#include "repl/merkle/exchange.h"
-#include "repl/merkle/exchange_message.h"
-#include "repl/merkle/key_range.h"
 
 namespace torc {
 namespace {
@@ -14,51 +13,51 @@ constexpr size_t kListedKeys = 64;         // a range with more is narrowed down
 constexpr size_t kListingBudget = 16'384;  // keys looked at for one request, beyond the first leaf
 constexpr size_t kDigestBytes = 10;        // of a listed key: its digest and the length of its length
 
-const std::string kLater;
+template <class Item>
+std::span<const Item> next_fetched(const std::vector<Item>& items, size_t first) {
+    return std::span(items).subspan(first, std::min(items.size() - first, Exchange::kFetchedKeys));
+}
 
-class Answerer {
-  public:
-    explicit Answerer(ExchangeCopy& copy) : copy_(copy) {}
+}  // namespace
 
-    std::string operator()(const RootsRequest& request) {
-        RootsReply reply;
-        reply.equal = mutant("exchange-blind") || copy_.root(request.shard) == request.root;
-        for (unsigned i = 0; i < kSlotsPerShard; ++i) {
-            reply.slots[i] = copy_.slot_hash(slot_of(request.shard, i));
-        }
-        return encode(reply);
+ExchangeAnswer::ExchangeAnswer(std::string_view request)
+    : request_bytes_(request), request_(parse_exchange_request(request_bytes_)) {}
+
+ExchangeAnswer::State ExchangeAnswer::step(ExchangeCopy& copy) {
+    if (!request_) return State::refused;
+    return std::visit([&](const auto& request) { return answer(copy, request); }, *request_);
+}
+
+std::string ExchangeAnswer::reply() const {
+    if (!ranges_.ranges.empty()) return encode(ranges_);
+    if (pushed_.merged != 0) return encode(pushed_);
+    return pulled_.cells.empty() ? hashes_ : encode(pulled_);
+}
+
+ExchangeAnswer::State ExchangeAnswer::answer(ExchangeCopy& copy, const RootsRequest& request) {
+    RootsReply reply;
+    reply.equal = mutant("exchange-blind") || copy.root(request.shard) == request.root;
+    for (unsigned i = 0; i < kSlotsPerShard && !reply.equal; ++i)
+        reply.slots[i] = copy.slot_hash(slot_in_shard(request.shard, i));
+    if (request.wants_size && !reply.equal) reply.size = copy.size(request.shard);
+    hashes_ = encode(reply);
+    return State::done;
+}
+
+ExchangeAnswer::State ExchangeAnswer::answer(ExchangeCopy& copy, const LeavesRequest& request) {
+    LeavesReply reply;
+    for (unsigned i = 0; i < kSlotsPerShard; ++i) {
+        if ((request.slots >> i & 1) == 0) continue;
+        copy.begin_comparison(slot_in_shard(request.shard, i));
+        reply.slots.push_back(copy.leaves(slot_in_shard(request.shard, i)));
     }
-
-    std::string operator()(const LeavesRequest& request) {
-        LeavesReply reply;
-        for (unsigned i = 0; i < kSlotsPerShard; ++i) {
-            if ((request.slots >> i & 1) != 0) {
-                copy_.begin_comparison(slot_of(request.shard, i));
-                reply.slots.push_back(copy_.leaves(slot_of(request.shard, i)));
-            }
-        }
-        return encode(reply);
-    }
-
-    std::string operator()(const RangesRequest& request);
-    std::string operator()(const PushRequest& request);
-    std::optional<std::string> operator()(const PullRequest& request);
-
-  private:
-    static SlotId slot_of(ShardId shard, unsigned i) {
-        return static_cast<SlotId>(shard * kSlotsPerShard + i);
-    }
-    bool list(const KeyRange& range, std::string_view after, RangeContent& content);
-
-    ExchangeCopy& copy_;
-    LeafListing listing_;
-    std::vector<LeafListing> kept_;  // what a reply that isn't encoded yet refers into
-    size_t keys_ = 0, bytes_ = 0;    // in the reply so far
-};
+    hashes_ = encode(reply);
+    return State::done;
+}
 
 /// Adds the range to the reply; false when this page has no room for it.
-bool Answerer::list(const KeyRange& range, std::string_view after, RangeContent& content) {
-    const auto entries = listing_.in(range, after);
+bool ExchangeAnswer::list(const KeyRange& range, std::string_view after, RangeContent& content) {
+    const auto entries = listings_.back().in(range, after);
     size_t bytes = 0;
     for (const auto& entry : entries) bytes += entry.key.key.size() + kDigestBytes;
 
@@ -86,74 +85,64 @@ bool Answerer::list(const KeyRange& range, std::string_view after, RangeContent&
     return true;
 }
 
-std::string Answerer::operator()(const RangesRequest& request) {
-    RangesReply reply;
-    std::string encoded;
-    size_t listed = 0;
-    kept_.reserve(request.ranges.size());
-    for (const KeyRange& range : request.ranges) {
-        if (!listing_.covers(range)) {
-            if (!reply.ranges.empty() && listed >= kListingBudget) break;
-            if (!reply.ranges.empty()) kept_.push_back(std::exchange(listing_, {}));
-            if (!listing_.load(copy_, range)) {
-                list_soon(copy_, request.ranges);
-                break;
+ExchangeAnswer::State ExchangeAnswer::answer(ExchangeCopy& copy, const RangesRequest& request) {
+    std::vector<RangeContent>& done = ranges_.ranges;
+    for (const size_t first = done.size(); done.size() < request.ranges.size();) {
+        if (done.size() != first && !copy.has_time()) return State::later;
+        const KeyRange& range = request.ranges[done.size()];
+        if (listings_.empty() || !listings_.back().covers(range)) {
+            if (listed_ >= kListingBudget) break;
+            LeafListing listing;
+            if (!listing.load(copy, range)) {
+                list_soon(copy, std::span(request.ranges).subspan(done.size()));
+                return State::later;
             }
-            listed += listing_.size();
+            listed_ += listing.size();
+            listings_.push_back(std::move(listing));
         }
         RangeContent content;
-        if (!list(range, reply.ranges.empty() ? request.after : std::string_view(), content)) break;
-        reply.ranges.push_back(std::move(content));
-        if (reply.ranges.back().more || bytes_ >= Exchange::kPageBytes) break;
+        if (!list(range, done.empty() ? request.after : std::string_view(), content)) break;
+        done.push_back(std::move(content));
+        if (done.back().more || bytes_ >= Exchange::kPageBytes) break;
     }
-    return reply.ranges.empty() ? kLater : encode(reply);
+    return State::done;
 }
 
-std::string Answerer::operator()(const PushRequest& request) {
-    PushReply reply;
-    for (const KeyAndCell& item : request.cells) {
-        if (!copy_.merge(item.key, item.cell)) {
-            std::vector<std::string_view> next;
-            for (const KeyAndCell& left : std::span(request.cells).subspan(reply.merged))
-                next.push_back(left.key);
-            copy_.fetch(next);
-            break;
-        }
-        ++reply.merged;
+ExchangeAnswer::State ExchangeAnswer::answer(ExchangeCopy& copy, const PushRequest& request) {
+    for (const size_t first = pushed_.merged; pushed_.merged < request.cells.size(); ++pushed_.merged) {
+        if (pushed_.merged != first && !copy.has_time()) return State::later;
+        const KeyAndCell& item = request.cells[pushed_.merged];
+        if (copy.merge(item.key, item.cell)) continue;
+        std::vector<std::string_view> keys;
+        for (const KeyAndCell& next : next_fetched(request.cells, pushed_.merged)) keys.push_back(next.key);
+        copy.fetch(keys);
+        return State::later;
     }
-    return reply.merged == 0 ? kLater : encode(reply);
+    return State::done;
 }
 
-std::optional<std::string> Answerer::operator()(const PullRequest& request) {
-    PullReply reply;
-    std::vector<std::string> cells(request.keys.size());
-    for (size_t i = 0; i < request.keys.size(); ++i) {
-        std::string& cell = cells[i];
-        const ExchangeCopy::Read read = copy_.read(request.keys[i], cell);
+ExchangeAnswer::State ExchangeAnswer::answer(ExchangeCopy& copy, const PullRequest& request) {
+    std::vector<PulledCell>& done = pulled_.cells;
+    for (const size_t first = done.size(); done.size() < request.keys.size();) {
+        if (done.size() != first && !copy.has_time()) return State::later;
+        const std::string_view key = request.keys[done.size()];
+        std::string cell;
+        const ExchangeCopy::Read read = copy.read(key, cell);
         if (read == ExchangeCopy::Read::later) {
-            copy_.fetch(std::span(request.keys).subspan(i));
-            break;
+            copy.fetch(next_fetched(request.keys, done.size()));
+            return State::later;
         }
-        PulledCell pulled;
-        if (read == ExchangeCopy::Read::found) {
-            // After Kind::too_large, an older release would count its copy as complete without the key.
-            if (request.keys[i].size() + cell.size() > copy_.max_item_bytes()) return std::nullopt;
-            pulled.kind = PulledCell::Kind::found;
-            pulled.cell = cell;
+        if (read == ExchangeCopy::Read::absent) {
+            done.emplace_back();
+            continue;
         }
-        if (!reply.cells.empty() && bytes_ + pulled.cell.size() > Exchange::kPageBytes) break;
-        bytes_ += pulled.cell.size();
-        reply.cells.push_back(pulled);
+        // After Kind::too_large, an older release would count its copy as complete without the key.
+        if (key.size() + cell.size() > copy.max_item_bytes()) return State::refused;
+        if (!done.empty() && bytes_ + cell.size() > Exchange::kPageBytes) break;
+        bytes_ += cell.size();
+        done.push_back({PulledCell::Kind::found, cells_.emplace_back(std::move(cell))});
     }
-    return reply.cells.empty() ? kLater : encode(reply);
-}
-
-}  // namespace
-
-std::optional<std::string> answer_exchange(ExchangeCopy& copy, std::string_view request) {
-    const auto parsed = parse_exchange_request(request);
-    if (!parsed) return std::nullopt;
-    return std::visit<std::optional<std::string>>(Answerer(copy), *parsed);
+    return State::done;
 }
 
 }  // namespace torc

@@ -9,6 +9,8 @@
 namespace torc {
 namespace {
 
+constexpr uint8_t kOutsideTablesBit = 0x80;
+
 WireWriter begin_request(ExchangeType type, ShardId shard) {
     WireWriter out;
     out.u8(static_cast<uint8_t>(type));
@@ -40,7 +42,9 @@ KeyRange read_range(WireReader& in, ShardId shard) {
     const uint8_t place = in.u8();
     range.slot = static_cast<SlotId>(shard * kSlotsPerShard + place / kLeavesPerSlot);
     range.leaf = place % kLeavesPerSlot;
-    range.depth = in.u8();
+    const uint8_t depth = in.u8();
+    range.depth = depth & ~kOutsideTablesBit;
+    range.is_outside_tables = (depth & kOutsideTablesBit) != 0;
     range.prefix = in.varint();
     if (range.depth > kDeepestRange || range.prefix >> (kRangeBits * range.depth) != 0) in.fail();
     return range;
@@ -85,10 +89,17 @@ PullRequest read_pull_request(WireReader& in, ShardId shard) {
     return request;
 }
 
+RootsRequest read_roots_request(WireReader& in, ShardId shard) {
+    RootsRequest request{shard, in.u64()};
+    request.wants_size = in.left() != 0;
+    if (request.wants_size && !in.flag()) in.fail();
+    return request;
+}
+
 ExchangeRequest read_request(WireReader& in, ExchangeType type, ShardId shard) {
     switch (type) {
         case ExchangeType::roots:
-            return RootsRequest{shard, in.u64()};
+            return read_roots_request(in, shard);
         case ExchangeType::leaves:
             return LeavesRequest{shard, in.u16()};
         case ExchangeType::ranges:
@@ -97,6 +108,8 @@ ExchangeRequest read_request(WireReader& in, ExchangeType type, ShardId shard) {
             return read_push_request(in, shard);
         case ExchangeType::pull:
             return read_pull_request(in, shard);
+        case ExchangeType::stream:
+            return StreamRequest{shard, in.varint()};
     }
     in.fail();
     return RootsRequest{};
@@ -136,6 +149,7 @@ void read_children(WireReader& in, const KeyRange& range, RangeContent& content)
 std::string encode(const RootsRequest& request) {
     WireWriter out = begin_request(ExchangeType::roots, request.shard);
     out.u64(request.root);
+    if (request.wants_size) out.u8(1);
     return out.take();
 }
 
@@ -150,7 +164,7 @@ std::string encode(const RangesRequest& request) {
     out.varint(request.ranges.size());
     for (const KeyRange& range : request.ranges) {
         out.u8(static_cast<uint8_t>(range.slot % kSlotsPerShard * kLeavesPerSlot + range.leaf));
-        out.u8(range.depth);
+        out.u8(range.depth | (range.is_outside_tables ? kOutsideTablesBit : 0));
         out.varint(range.prefix);
     }
     out.string(request.after);
@@ -174,6 +188,12 @@ std::string encode(const PullRequest& request) {
     return out.take();
 }
 
+std::string encode(const StreamRequest& request) {
+    WireWriter out = begin_request(ExchangeType::stream, request.shard);
+    out.varint(request.cursor);
+    return out.take();
+}
+
 std::optional<ExchangeRequest> parse_exchange_request(std::string_view bytes) {
     WireReader in(bytes);
     const auto type = static_cast<ExchangeType>(in.u8());
@@ -187,8 +207,11 @@ std::optional<ExchangeRequest> parse_exchange_request(std::string_view bytes) {
 std::string encode(const RootsReply& reply) {
     WireWriter out = begin_reply(ExchangeType::roots);
     out.u8(reply.equal ? 1 : 0);
-    if (!reply.equal) {
-        for (const uint64_t hash : reply.slots) out.u64(hash);
+    if (reply.equal) return out.take();
+    for (const uint64_t hash : reply.slots) out.u64(hash);
+    if (reply.size) {
+        out.varint(reply.size->bytes);
+        out.u8(reply.size->has_table ? 1 : 0);
     }
     return out.take();
 }
@@ -242,12 +265,23 @@ std::string encode(const PullReply& reply) {
     return out.take();
 }
 
-std::optional<RootsReply> parse_reply(const RootsRequest&, std::string_view bytes) {
+std::string encode(const StreamReply& reply) {
+    WireWriter out = begin_reply(ExchangeType::stream);
+    out.varint(reply.next_cursor);
+    for (const KeyAndCell& item : reply.cells) {
+        out.string(item.key);
+        out.string(item.cell);
+    }
+    return out.take();
+}
+
+std::optional<RootsReply> parse_reply(const RootsRequest& request, std::string_view bytes) {
     WireReader in = open_reply(ExchangeType::roots, bytes);
     RootsReply reply;
     reply.equal = in.flag();
     if (!reply.equal) {
         for (uint64_t& hash : reply.slots) hash = in.u64();
+        if (request.wants_size) reply.size = ShardSize{in.varint(), in.flag()};
     }
     return in.finish(reply);
 }
@@ -277,6 +311,17 @@ std::optional<RangesReply> parse_reply(const RangesRequest& request, std::string
             // A page that isn't the last of its range stands alone.
             if (reply.ranges[i].more && count != 1) in.fail();
         }
+    }
+    return in.finish(std::move(reply));
+}
+
+std::optional<StreamReply> parse_reply(const StreamRequest& request, std::string_view bytes) {
+    WireReader in = open_reply(ExchangeType::stream, bytes);
+    StreamReply reply{in.varint(), {}};
+    if (reply.next_cursor != 0 && reply.next_cursor <= request.cursor) in.fail();  // it would never end
+    while (in.ok() && in.left() != 0) {
+        const std::string_view key = read_key(in, request.shard);
+        reply.cells.push_back({key, in.string(kMaxExchangeItem)});
     }
     return in.finish(std::move(reply));
 }

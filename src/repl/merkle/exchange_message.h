@@ -1,7 +1,8 @@
-// The messages of an exchange as values, and their bytes (cluster/wire/wire.h). A request is u8 type, u16 shard,
-// then:
+// The messages of an exchange as values, and their bytes (cluster/wire/wire.h). A request is u8 type, u16
+// shard, then:
 //
-//   1 roots   u64 root                        reply: u8 equal; when not: 16 x u64, the hash of each slot
+//   1 roots   u64 root, and a byte 1 to       reply: u8 equal; when not: 16 x u64, the hash of each slot,
+//             ask for the size                  and if asked for: varint bytes, u8 has a table
 //   2 leaves  u16 slots, a bit for each       reply: 16 x u64 for each slot asked, lowest first
 //   3 ranges  varint n, n x {u8 slot in the   reply: varint m, 1 .. n: the first m ranges, each
 //             shard x 16 + leaf, u8 depth,      u8 0: u8 more, varint k, k x {string key, u64 digest}
@@ -10,6 +11,11 @@
 //             string cell}
 //   5 pull    varint n, n x string key        reply: varint m, 1 .. n: of the first m keys, each
 //                                             u8 0: absent, 1: string cell, 2: too large for a message
+//   6 stream  varint cursor, 0 at first       reply: varint next cursor, 0 at the end, then up to the end of
+//                                               the reply: {string key, string cell}
+//
+// Bit 7 of a depth limits the range to the keys outside tables. That bit, the size and `stream` are only for
+// peers with bus_since::kBulkRepair.
 //
 // `after`: where the list of the first range goes on, when its last page said `more` (such a page is a reply
 // of its own); else empty. A reply begins with its request's type. What is parsed refers into the bytes it
@@ -32,11 +38,12 @@ inline constexpr size_t kMaxRangesAsked = 256;
 /// Of a key, and of a key with its cell: what a message with a 32-bit length has room for.
 inline constexpr size_t kMaxExchangeItem = UINT32_MAX - (4u << 20);
 
-enum class ExchangeType : uint8_t { roots = 1, leaves = 2, ranges = 3, push = 4, pull = 5 };
+enum class ExchangeType : uint8_t { roots = 1, leaves = 2, ranges = 3, push = 4, pull = 5, stream = 6 };
 
 struct RootsRequest {
     ShardId shard = 0;
     uint64_t root = 0;
+    bool wants_size = false;
 };
 struct LeavesRequest {
     ShardId shard = 0;
@@ -58,19 +65,26 @@ struct PullRequest {
     ShardId shard = 0;
     std::vector<std::string_view> keys;
 };
-using ExchangeRequest = std::variant<RootsRequest, LeavesRequest, RangesRequest, PushRequest, PullRequest>;
+struct StreamRequest {
+    ShardId shard = 0;
+    uint64_t cursor = 0;  // only the responder knows its meaning
+};
+using ExchangeRequest =
+    std::variant<RootsRequest, LeavesRequest, RangesRequest, PushRequest, PullRequest, StreamRequest>;
 
 std::string encode(const RootsRequest& request);
 std::string encode(const LeavesRequest& request);
 std::string encode(const RangesRequest& request);
 std::string encode(const PushRequest& request);
 std::string encode(const PullRequest& request);
+std::string encode(const StreamRequest& request);
 /// Nothing when malformed, or about keys and slots that aren't the shard's.
 std::optional<ExchangeRequest> parse_exchange_request(std::string_view bytes);
 
 struct RootsReply {
     bool equal = false;
     std::array<uint64_t, kSlotsPerShard> slots{};
+    std::optional<ShardSize> size = std::nullopt;
 };
 struct LeavesReply {
     std::vector<std::array<uint64_t, kLeavesPerSlot>> slots;
@@ -98,16 +112,22 @@ struct PulledCell {
 struct PullReply {
     std::vector<PulledCell> cells;
 };
+struct StreamReply {
+    uint64_t next_cursor = 0;
+    std::vector<KeyAndCell> cells;
+};
 
 std::string encode(const RootsReply& reply);
 std::string encode(const LeavesReply& reply);
 std::string encode(const RangesReply& reply);
 std::string encode(const PushReply& reply);
 std::string encode(const PullReply& reply);
+std::string encode(const StreamReply& reply);
 /// Nothing when the bytes are no answer to that request.
 std::optional<RootsReply> parse_reply(const RootsRequest& request, std::string_view bytes);
 std::optional<LeavesReply> parse_reply(const LeavesRequest& request, std::string_view bytes);
 std::optional<RangesReply> parse_reply(const RangesRequest& request, std::string_view bytes);
+std::optional<StreamReply> parse_reply(const StreamRequest& request, std::string_view bytes);
 /// `sent`: how many items the request had.
 std::optional<PushReply> parse_push_reply(size_t sent, std::string_view bytes);
 std::optional<PullReply> parse_pull_reply(size_t sent, std::string_view bytes);

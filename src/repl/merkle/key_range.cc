@@ -25,7 +25,7 @@ uint64_t KeyRange::highest_hash() const {
 }
 
 KeyRange KeyRange::child(unsigned i) const {
-    return {slot, leaf, static_cast<uint8_t>(depth + 1), (prefix << kRangeBits) | i};
+    return {slot, leaf, static_cast<uint8_t>(depth + 1), (prefix << kRangeBits) | i, is_outside_tables};
 }
 
 bool KeyRange::holds(std::string_view key) const {
@@ -38,8 +38,8 @@ bool listed_before(uint64_t hash_a, std::string_view a, uint64_t hash_b, std::st
 }
 
 bool LeafListing::covers(const KeyRange& range) const {
-    return loaded_ && range_.slot == range.slot && range_.lowest_hash() <= range.lowest_hash() &&
-           range_.highest_hash() >= range.highest_hash();
+    return loaded_ && range_.slot == range.slot && range_.is_outside_tables == range.is_outside_tables &&
+           range_.lowest_hash() <= range.lowest_hash() && range_.highest_hash() >= range.highest_hash();
 }
 
 bool LeafListing::load(ExchangeCopy& copy, const KeyRange& range) {
@@ -80,7 +80,7 @@ std::span<const LeafListing::Entry> LeafListing::in(const KeyRange& range, std::
 void list_soon(ExchangeCopy& copy, std::span<const KeyRange> ranges) {
     const KeyRange* before = nullptr;
     for (const KeyRange& range : ranges) {
-        if (before == nullptr || before->slot != range.slot) copy.prepare_listing(range.slot);
+        if (before == nullptr || before->slot != range.slot) copy.prepare_listing(range);
         before = &range;
     }
     copy.fetch({});

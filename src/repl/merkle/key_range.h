@@ -20,6 +20,8 @@ struct KeyRange {
     uint8_t leaf = 0;
     uint8_t depth = 0;    // 0: the whole leaf
     uint64_t prefix = 0;  // the 6 x depth bits of the hash that follow the leaf's 4
+    /// Only the keys that were written since the shard's table was made. A copy may list others too.
+    bool is_outside_tables = false;
 
     uint64_t lowest_hash() const;
     uint64_t highest_hash() const;

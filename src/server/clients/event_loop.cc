@@ -15,6 +15,7 @@
 #include "server/io/disk_pool.h"
 #include "server/io/posted_function.h"
 #include "server/io/thread_name.h"
+#include "stats/stopwatch.h"
 
 namespace torc {
 namespace {
@@ -79,6 +80,7 @@ void EventLoop::run() {
         read_on();
         in_turn_ = false;
         if (!retired_.empty()) free_retired();
+        worker_->note_turn(Stopwatch::to_ns(Stopwatch::ticks() - turn_began_));
     }
     current_loop = nullptr;
 }
@@ -159,6 +161,7 @@ void EventLoop::stop() {
 
 void EventLoop::begin_turn() {
     in_turn_ = true;
+    turn_began_ = Stopwatch::ticks();
     if (idle_) {
         idle_ = false;
         worker_->back_from_idle();

@@ -125,6 +125,7 @@ class EventLoop final : public WorkerHost, public BusLoop {
     std::atomic<bool> sleeps_{false};
     int64_t max_sleep_ms_ = kLongestSleepMs;
     bool in_turn_ = false;
+    uint64_t turn_began_ = 0;  // in ticks of the Stopwatch
     bool idle_ = false;
     bool own_waiting_ = false;
     bool closed_ = false;

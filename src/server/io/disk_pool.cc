@@ -4,8 +4,8 @@
 
 namespace torc {
 
-DiskPool::DiskPool(unsigned threads) {
-    for (unsigned i = 0; i < threads; ++i) threads_.emplace_back([this] { work(); });
+DiskPool::DiskPool(unsigned threads, const char* name) {
+    for (unsigned i = 0; i < threads; ++i) threads_.emplace_back([this, name] { work(name); });
 }
 
 DiskPool::~DiskPool() {
@@ -31,8 +31,8 @@ void DiskPool::stop() {
     threads_.clear();
 }
 
-void DiskPool::work() {
-    name_this_thread("torc-disk");
+void DiskPool::work(const char* name) {
+    name_this_thread(name);
     std::unique_lock lock(mutex_);
     for (;;) {
         wanted_.wait(lock, [this] { return stopping_ || !tasks_.empty(); });

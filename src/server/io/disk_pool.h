@@ -1,7 +1,8 @@
 // Threads that may block on the disk, for cold reads and the like: WorkerHost::run_blocking() lands here, so
 // that no I/O thread ever waits for a device.
 //
-// Bound: a connection waits for its own task, so there are never more tasks than connections.
+// Bound: a connection waits for its own task, so there are never more tasks than connections. Table merges
+// have a pool of their own (server/merge_pool.h).
 #pragma once
 
 #include <condition_variable>
@@ -15,7 +16,8 @@ namespace torc {
 
 class DiskPool {
   public:
-    explicit DiskPool(unsigned threads);
+    /// `name` is that of the threads, and must outlive them.
+    explicit DiskPool(unsigned threads, const char* name = "torc-disk");
     /// Runs what is queued, then ends.
     ~DiskPool();
     DiskPool(const DiskPool&) = delete;
@@ -27,7 +29,7 @@ class DiskPool {
     void stop();
 
   private:
-    void work();
+    void work(const char* name);
 
     std::mutex mutex_;
     std::condition_variable wanted_;

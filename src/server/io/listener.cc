@@ -21,13 +21,14 @@
 #include "base/time.h"
 #include "client/name_lookup.h"
 #include "server/io/lookup_wait.h"
+#include "server/io/poller.h"
 #include "server/io/socket_facts.h"
 
 namespace torc {
 namespace {
 
-/// Connections accepted per readiness event before other handlers get their turn.
-constexpr int kAcceptsPerEvent = 1000;
+/// Connections accepted before other work gets its turn.
+constexpr int kAcceptsAtOnce = 32;
 /// Rest after an error that trying again at once wouldn't cure (no descriptors, no memory).
 constexpr std::chrono::milliseconds kAcceptRest{100};
 
@@ -68,10 +69,29 @@ std::unexpected<Error> fail_lookup(const std::string& address, const Listener::O
 
 }  // namespace
 
-struct Listener::Door {
-    Door(asio::io_context& context, int fd)
-        : descriptor(context.get_executor(), fd), rest(context.get_executor()) {}
+struct Listener::Door final : SharedSocket {
+    Door(Listener& of, int fd)
+        : listener(of), descriptor(of.context_.get_executor(), fd), rest(of.context_.get_executor()) {}
+    /// Leaves a burst, and the retries after an error, to the context's thread.
+    void on_connections() override {
+        if (listener.accept_some(*this) != Backlog::empty)
+            asio::post(listener.context_, [this] { listener.accept_all(*this); });
+    }
+    bool is_polled() const { return polled.get() >= 0; }
+    bool is_open() const { return is_polled() || descriptor.is_open(); }
+    int fd() { return is_polled() ? polled.get() : descriptor.native_handle(); }
+    void close() {
+        IoError ignored;
+        rest.cancel();
+        descriptor.close(ignored);
+        // A poller's thread may still hold the socket for a moment, but its address must be free now.
+        if (is_polled()) ::shutdown(polled.get(), SHUT_RDWR);
+        polled = OwnedFd();
+    }
+
+    Listener& listener;
     Descriptor descriptor;
+    OwnedFd polled;  // in place of `descriptor`, with which each connection would wake the context's thread
     LoopTimer rest;
     std::string unix_path;
     int keepalive_seconds = 0;  // that accepted connections inherit
@@ -196,7 +216,7 @@ Result<void> Listener::open_tcp_address(const addrinfo& address, bool optional, 
         return fail_listening(where, "listen", errno,
                               fmt::format("Choose another `{}`", options.port_directive));
     }
-    doors_.emplace_back(context_, socket.release()).keepalive_seconds = keepalive_seconds;
+    doors_.emplace_back(*this, socket.release()).keepalive_seconds = keepalive_seconds;
     return {};
 }
 
@@ -223,75 +243,83 @@ Result<void> Listener::open_unix(const Options& options) {
     if (::listen(socket.get(), options.backlog) != 0) {
         return fail_listening(options.unix_path, "listen", errno, "Check the `unixsocket` directive");
     }
-    doors_.emplace_back(context_, socket.release()).unix_path = options.unix_path;
+    doors_.emplace_back(*this, socket.release()).unix_path = options.unix_path;
     return {};
 }
 
 void Listener::start() {
     started_ = true;
-    for (Door& door : doors_)
-        if (!std::exchange(door.awaited, true)) await(door);
-}
-
-bool Listener::has_open_doors() const {
-    return std::ranges::any_of(doors_, [](const Door& door) { return door.descriptor.is_open(); });
-}
-
-void Listener::close_tcp() {
+    const std::lock_guard guard(mutex_);
     for (Door& door : doors_) {
-        if (!door.unix_path.empty()) continue;
-        IoError ignored;
-        door.rest.cancel();
-        door.descriptor.close(ignored);
+        if (std::exchange(door.awaited, true)) continue;
+        const auto watches = [&door](const Poller* poller) { return poller->watch_shared(door.fd(), door); };
+        if (std::ranges::count_if(pollers_, watches) != 0) door.polled = OwnedFd(door.descriptor.release());
+        await(door);
     }
 }
 
+bool Listener::has_open_doors() const {
+    return std::ranges::any_of(doors_, &Door::is_open);
+}
+
+void Listener::close_tcp() {
+    const std::lock_guard guard(mutex_);
+    for (Door& door : doors_)
+        if (door.unix_path.empty()) door.close();
+}
+
 void Listener::close() {
+    const std::lock_guard guard(mutex_);
     for (Door& door : doors_) {
-        IoError ignored;
-        door.rest.cancel();
-        door.descriptor.close(ignored);
+        door.close();
         if (!door.unix_path.empty()) ::unlink(door.unix_path.c_str());
     }
     // The doors themselves stay: their cancelled handlers still have to pass.
 }
 
 void Listener::await(Door& door) {
+    if (door.is_polled()) return;
     door.descriptor.async_wait(Descriptor::wait_read, [this, &door](const IoError& error) {
-        if (!error && door.descriptor.is_open()) accept_all(door);
+        if (!error) accept_all(door);
     });
 }
 
-void Listener::accept_all(Door& door) {
-    for (int n = 0; n < kAcceptsPerEvent; ++n) {
+Listener::Backlog Listener::accept_some(Door& door) {
+    const std::lock_guard guard(mutex_);
+    if (!door.is_open()) return Backlog::empty;
+    for (int n = 0; n < kAcceptsAtOnce; ++n) {
         sockaddr_storage peer{};
         socklen_t length = sizeof peer;
-        const int fd = ::accept4(door.descriptor.native_handle(), reinterpret_cast<sockaddr*>(&peer), &length,
-                                 SOCK_NONBLOCK | SOCK_CLOEXEC);
+        const int fd =
+            ::accept4(door.fd(), reinterpret_cast<sockaddr*>(&peer), &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
             door.complained = false;
             greet(door, fd, peer);
             continue;
         }
-        if (errno == EAGAIN || errno == EWOULDBLOCK) break;
+        if (errno == EAGAIN || errno == EWOULDBLOCK) return Backlog::empty;
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-            // The connection stays in the backlog and the socket readable: without a rest this would spin.
-            if (!door.complained) {
-                door.complained = true;
+            if (!std::exchange(door.complained, true))
                 log_warning(
                     "Accepting a connection failed: {}. Raise the limit on open files (ulimit -n) or lower "
                     "maxclients",
                     std::strerror(errno));
-            }
-            door.rest.expires_after(kAcceptRest);
-            door.rest.async_wait([this, &door](const IoError& error) {
-                if (!error && door.descriptor.is_open()) accept_all(door);
-            });
-            return;
+            return Backlog::needs_rest;
         }
         // Others (ECONNABORTED, EPROTO ...) concern that one connection only.
     }
-    await(door);
+    return Backlog::has_more;
+}
+
+void Listener::accept_all(Door& door) {
+    if (!door.is_open()) return;
+    const Backlog backlog = accept_some(door);
+    if (backlog == Backlog::empty) return await(door);
+    // After an error the connection stays in the backlog and the socket readable, so this would spin.
+    door.rest.expires_after(backlog == Backlog::needs_rest ? kAcceptRest : std::chrono::milliseconds(0));
+    door.rest.async_wait([this, &door](const IoError& error) {
+        if (!error) accept_all(door);
+    });
 }
 
 void Listener::greet(Door& door, int fd, const sockaddr_storage& peer) {

@@ -1,5 +1,4 @@
-// The listening sockets. One thread accepts for all loops and gives each connection to the loop that has the
-// fewest.
+// The listening sockets. The thread that accepts a connection gives it to the loop that has the fewest.
 //
 // Refused: SO_REUSEPORT with a socket per loop. The kernel then spreads connections by a hash of their
 // addresses, so that a few dozen busy ones often share one thread while another idles; unix sockets have no
@@ -9,6 +8,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -22,6 +22,7 @@ struct sockaddr_storage;
 namespace torc {
 
 class NameLookup;
+class Poller;
 
 class Listener {
   public:
@@ -49,6 +50,9 @@ class Listener {
     /// names, and fail if SIGTERM or SIGINT arrives meanwhile.
     Result<void> open(const Options& options);
     void start();
+    /// Makes the threads of these pollers accept the connections, which saves waking the context's thread for
+    /// each. `accepted` is then called on any of them, one at a time. Call it before start().
+    void accept_on(std::vector<const Poller*> pollers) { pollers_ = std::move(pollers); }
     /// Other addresses or another port for TCP; with an error the old ones are open again. Connections that
     /// were accepted stay.
     Result<void> move(const Options& options);
@@ -70,12 +74,16 @@ class Listener {
     bool has_open_doors() const;
     Result<void> open_unix(const Options& options);
     void await(Door& door);
+    enum class Backlog : uint8_t { empty, has_more, needs_rest };
+    Backlog accept_some(Door& door);
     void accept_all(Door& door);
     void greet(Door& door, int fd, const sockaddr_storage& peer);
 
     asio::io_context& context_;
     Accepted accepted_;
     std::function<int()> keepalive_seconds_;
+    std::vector<const Poller*> pollers_;
+    std::mutex mutex_;  // held while accepting, and while closing a socket
     std::list<Door> doors_;
     Options opened_;
     Lookups lookups_;  // of opened_

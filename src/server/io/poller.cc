@@ -14,6 +14,7 @@
 namespace torc {
 namespace {
 
+constexpr uint64_t kSharedTag = 1;  // in the address of a SharedSocket
 /// More sockets in one serve() would make the first of them wait too long for its reply.
 constexpr size_t kSocketsPerServe = 256;
 
@@ -113,9 +114,20 @@ void Poller::poll(int timeout_ms) {
     epoll_event events[kSocketsPerServe];
     const int count = ::epoll_wait(fd(), events, kSocketsPerServe, timeout_ms);
     TORC_CHECK(count >= 0 || errno == EINTR);
-    for (const epoll_event& event : std::span(events, static_cast<size_t>(std::max(count, 0))))
-        if (auto* const socket = static_cast<PolledSocket*>(event.data.ptr))
+    for (const epoll_event& event : std::span(events, static_cast<size_t>(std::max(count, 0)))) {
+        if ((event.data.u64 & kSharedTag) != 0)
+            shared_due_.push_back(
+                reinterpret_cast<SharedSocket*>(static_cast<char*>(event.data.ptr) - kSharedTag));
+        else if (auto* const socket = static_cast<PolledSocket*>(event.data.ptr))
             socket->note_events(event.events);
+    }
+}
+
+bool Poller::watch_shared(int fd, SharedSocket& socket) const {
+    // Only one of the sleeping threads wakes up, so a thread that is busy delays no connection.
+    epoll_event event{EPOLLET | EPOLLIN | EPOLLEXCLUSIVE,
+                      {.ptr = reinterpret_cast<char*>(&socket) + kSharedTag}};
+    return ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
 void Poller::wake() const {
@@ -123,6 +135,7 @@ void Poller::wake() const {
 }
 
 void Poller::serve() {
+    for (; !shared_due_.empty(); shared_due_.pop_back()) shared_due_.back()->on_connections();
     deliver();
     for (size_t left = std::min(due_.size(), kSocketsPerServe); left != 0 && !due_.empty();) {
         const size_t sockets = std::min({left, due_.size(), SocketBatch::kMaxTransfers});

@@ -9,7 +9,7 @@
 // read that finds nothing. A user may call poll(), serve() and flush() from within a call of serve(); the
 // inner serve() goes on with the sockets that the outer one has read.
 //
-// Thread rule: the loop's thread, except Poller::wake().
+// Thread rule: the loop's thread, except Poller::wake() and watch_shared().
 #pragma once
 
 #include <sys/types.h>
@@ -94,6 +94,15 @@ class PolledSocket {
     bool is_sender_ = false;  // in Poller::senders_
 };
 
+/// A listening socket that several pollers watch. One of them calls it when new connections have come.
+class SharedSocket {
+  public:
+    virtual void on_connections() = 0;
+
+  protected:
+    ~SharedSocket() = default;
+};
+
 class Poller {
   public:
     /// Throws std::system_error if the process is out of descriptors.
@@ -107,10 +116,13 @@ class Poller {
     void poll(int timeout_ms = 0);
     /// Ends the sleep of the current poll(), or else of the next one. Any thread.
     void wake() const;
+    /// Watches `fd` until it is closed. `socket` must outlive the last serve(). False: the kernel has no room
+    /// for that. Any thread.
+    bool watch_shared(int fd, SharedSocket& socket) const;
     void serve();
     void flush();
     /// Some sockets are left for serve() or flush(), whatever poll() finds.
-    bool has_work() const { return !due_.empty() || !senders_.empty(); }
+    bool has_work() const { return !due_.empty() || !senders_.empty() || !shared_due_.empty(); }
 
   private:
     friend class PolledSocket;
@@ -131,6 +143,7 @@ class Poller {
     OwnedFd wake_event_;  // an eventfd in the epoll set, without a socket
     SocketBatch batch_;
     std::deque<PolledSocket*> due_;  // they have what they wait for
+    std::vector<SharedSocket*> shared_due_;
     std::vector<Notice> notices_;
     size_t next_notice_ = 0;
     std::vector<PolledSocket*> senders_;  // null: closed meanwhile

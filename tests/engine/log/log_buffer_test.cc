@@ -42,6 +42,18 @@ TEST(LogBuffer, GivesBackBytesAndTheirPlace) {
     EXPECT_FALSE(buffer.peek(pieces, peeked));
 }
 
+TEST(LogBuffer, DoesNotKeepASegmentWhoseBytesAreWritten) {
+    LogBuffer buffer;
+    const auto segment = std::make_shared<LogSegment>();
+    std::vector<std::string_view> pieces;
+    LogBuffer::Peeked peeked;
+    buffer.append(segment, 0, "abc");
+    ASSERT_TRUE(buffer.peek(pieces, peeked));
+    buffer.consume(peeked);
+    peeked = {};
+    EXPECT_EQ(segment.use_count(), 1);
+}
+
 TEST(LogBuffer, KeepsSegmentsApartAndInOrder) {
     LogBuffer buffer;
     const auto first = std::make_shared<LogSegment>(), second = std::make_shared<LogSegment>();

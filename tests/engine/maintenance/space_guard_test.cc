@@ -190,6 +190,22 @@ TEST(SpaceGuard, ADirectoryThatIsFullOfDeadDataAndHasNoReserveEmptiesItself) {
     EXPECT_EQ(space.store.contents(), space.model);
 }
 
+TEST(SpaceGuard, CompactionUsesTheReserveIfEverySegmentHasSomethingToCopy) {
+    Space space;
+    for (int i = 0; i < 100; ++i) {  // nobody guards
+        const std::string key = "stays" + std::to_string(i);
+        space.store.put(key, "small");
+        space.model["0/" + key] = "small";
+        space.store.put("overwritten", value_of(i));
+        space.model["0/overwritten"] = value_of(i);
+    }
+    ASSERT_TRUE(space.store.seal());
+    space.fill_disk();
+    space.rest();
+    EXPECT_TRUE(space.put("more", value_of(1)));
+    EXPECT_EQ(space.store.contents(), space.model);
+}
+
 TEST(SpaceGuard, NoFailingOperationStopsWritersForGoodOrCostsAValue) {
     for (const ErrorKind kind : {ErrorKind::no_space, ErrorKind::io}) {
         for (uint64_t n = 1; n < 400; n += 3) {

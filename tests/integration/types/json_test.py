@@ -291,7 +291,7 @@ class Clusters(ClusterCase):
             self.assertEqual([json.loads(value) for value in values],
                              [{**model.value, "side": side} for side in (1, 0)])
             self.assertEqual(nodes[1].call("JSON.GET", model.key, "side"), b"1")
-            nodes[1].call("TORC.SET", model.key, text(model.value), "CONTEXT", token)
+            nodes[1].call("TORC.WITH", "W", "all", "TORC.SET", model.key, text(model.value), "CONTEXT", token)
             self.assertEqual(nodes[1].call("TORC.SIBLINGS", model.key), 1)
             self.assertTrue(model.is_in(nodes[1]))
 

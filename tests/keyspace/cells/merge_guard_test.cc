@@ -86,7 +86,8 @@ TEST_F(GuardedMerges, ANodeOutsideTheRingKeepsWhatItOffers) {
 TEST_F(GuardedMerges, APushOfAntiEntropyIsDropped) {
     make_linearizable("lock:");
     const PushRequest push{shard_of_key("a"), {{"lock:{a}", cell_}, {"plain:{a}", cell_}}};
-    EXPECT_TRUE(coordinator().sync().answer(kB, kAllOwners, encode(push)).has_value());
+    feed(*link_of(kB, false), frame_of(ExchangeMessage{5, BusStatus::done, encode(push)}, false));
+    EXPECT_EQ(sent_to(kB, BusKind::exchange_reply, false).size(), 1u);
     EXPECT_FALSE(holds("lock:{a}"));
     EXPECT_TRUE(holds("plain:{a}"));
 }

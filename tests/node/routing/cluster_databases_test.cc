@@ -70,7 +70,7 @@ TEST_F(ClusterDatabases, WatchNoticesARepair) {
     ASSERT_EQ(client("SELECT 5\nWATCH " + key), "+OK\r\n+OK\r\n");
     const std::string pushed = cell_of("pushed", 98, stamp_now());
     const PushRequest push{shard_of_key(key), {{name, pushed}}};
-    ASSERT_TRUE(coordinator().sync().answer(kB, kAllOwners, encode(push)).has_value());
+    feed(*link_of(kB, false), frame_of(ExchangeMessage{.op = 1, .bytes = encode(push)}, false));
     EXPECT_EQ(client("MULTI\nEXEC"), "+OK\r\n*-1\r\n");
 
     ASSERT_EQ(client("WATCH " + key), "+OK\r\n");

@@ -99,6 +99,7 @@ TEST_F(GatherTest, NamesComeOnce) {
     EXPECT_EQ(whole(GatherKind::together,
                     {"*2\r\n$1\r\na\r\n$1\r\nb\r\n", "*0\r\n", "*2\r\n$1\r\nb\r\n$1\r\nc\r\n"}),
               "*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n");
+    EXPECT_EQ(whole(GatherKind::together, {"*0\r\n", "*1\r\n$1\r\na\r\n", "*0\r\n"}), "*1\r\n$1\r\na\r\n");
 }
 
 TEST_F(GatherTest, AnyIsOneThatIsThere) {

@@ -101,6 +101,33 @@ TEST_F(Ceding, OneThatComesFromTheEarlierOwnerThatCededToThisNodeToo) {
     EXPECT_EQ(decode_forward_reply(sent.front().body)->status, BusStatus::elsewhere);
 }
 
+TEST_F(Ceding, WritesThatGoBackToTheirRelayShareOnePause) {
+    constexpr uint64_t kWrites = 10;
+    begin();
+    const std::string key = key_with_owners({kB, self, kC});
+    const ShardSet shards = ShardSet().set(shard_of_key(key));
+    BackingPromises& promises = core().promises;
+    promises.turn_on(0);
+    promises.on_request(kB, {.number = 1, .epoch = ring.epoch, .shards = shards});
+    const BackingView view{.epoch = ring.epoch,
+                           .nodes = {{self, {shards, shards, {}}}, {kB, {shards, shards, shards}}}};
+    const auto yes = [](auto...) { return true; };
+    ASSERT_THAT(promises.answer(view, {yes, yes, ring.epoch}, clock.monotonic_ns() / 1'000'000), SizeIs(1));
+    for (uint64_t write = 1; write <= kWrites; ++write) {
+        ForwardMessage message = forward({"SET", key, "v"});
+        message.op = 256 * write;
+        message.relayed = true;
+        ask(message);
+    }
+    EXPECT_THAT(sent_to(kB, BusKind::forward), IsEmpty());
+    pass_ms(30);
+    for (uint64_t write = 1; write <= kWrites; ++write) {
+        const std::vector<Sent> sent = sent_to(kB, BusKind::forward);
+        ASSERT_THAT(sent, SizeIs(1)) << "write " << write;
+        answer(kB, ForwardReply{sent[0].op(), BusStatus::done, "+OK\r\n"});
+    }
+}
+
 TEST_F(Ceding, WhatWaitedForOtherReplicasWhenTheShardWasCededGoesOn) {
     begin();
     ask(forward({"SET", key_, "v", "NX"}));

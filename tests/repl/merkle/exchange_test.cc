@@ -91,6 +91,96 @@ TEST(Exchange, PullsEverythingWithoutPushing) {
     EXPECT_EQ(b.merges, 0u);
 }
 
+/// As run(), with a responder that streams, and that holds a request until its answer is complete.
+State run_held(Exchange& exchange, FakeExchangeCopy& responder) {
+    for (;;) {
+        const State state = exchange.step();
+        if (state == State::done || state == State::failed) return state;
+        if (state == State::later) continue;
+        ExchangeAnswer answer(exchange.next_request());
+        if (const auto* const stream = std::get_if<StreamRequest>(answer.request())) {
+            exchange.on_reply(responder.stream(*stream));
+            continue;
+        }
+        while (answer.step(responder) == ExchangeAnswer::State::later) continue;
+        exchange.on_reply(answer.reply());
+    }
+}
+
+TEST(Exchange, AMostlyEmptyCopyIsStreamedAndThenCompared) {
+    FakeExchangeCopy a, b;
+    for (size_t i = 0; i < 1000; ++i) b.set(tagged(i), "1");
+    a.set(tagged(3), "2"), a.set(tagged(5000), "2");
+    Exchange exchange(a, kShard, {.has_bulk_repair = true, .may_stream = true});
+    EXPECT_EQ(run_held(exchange, b), State::done);
+    EXPECT_EQ(a.all(), b.all());
+    EXPECT_EQ(b.cell(tagged(3)), "2");
+    EXPECT_EQ(a.all().size(), 1001u);
+    EXPECT_FALSE(exchange.was_equal());
+    EXPECT_EQ(exchange.stats().pulled, 1001u) << "the streamed keys but one are not pulled again";
+}
+
+TEST(Exchange, RecentWritesAreFoundWithoutListingTheTables) {
+    FakeExchangeCopy a, b;
+    for (size_t i = 0; i < 1000; ++i) a.set(tagged(i), "1"), b.set(tagged(i), "1");
+    a.make_table(), b.make_table();
+    a.set(tagged(1), "2"), b.set(tagged(2), "2"), b.set(tagged(5000), "2");
+    Exchange exchange(a, kShard, {.has_bulk_repair = true, .may_stream = true});
+    EXPECT_EQ(run_held(exchange, b), State::done);
+    EXPECT_EQ(a.all(), b.all());
+    EXPECT_EQ(a.listed + b.listed, 3u);
+    EXPECT_EQ(exchange.unexplained_slots(), 0);
+}
+
+TEST(Exchange, CopiesBecomeEqualWhateverIsInTheirTablesAndHoweverShortTheSteps) {
+    for (uint64_t seed = 0; seed < 200; ++seed) {
+        Rng rng(seed);
+        FakeExchangeCopy a, b;
+        for (FakeExchangeCopy* copy : {&a, &b}) {
+            write_randomly(*copy, rng, static_cast<int>(rng.below(300)));
+            if (!rng.one_in(4)) copy->make_table();
+            write_randomly(*copy, rng, static_cast<int>(rng.below(30)));
+            copy->items_per_step = rng.below(4);
+            copy->later_now_and_then(rng.next());
+        }
+        auto joined = a.all();
+        for (const auto& [key, cell] : b.all()) joined[key] = std::max(joined[key], cell);
+        Exchange exchange(a, kShard, {.has_bulk_repair = true, .may_stream = rng.one_in(2)});
+        ASSERT_EQ(run_held(exchange, b), State::done) << seed;
+        ASSERT_EQ(a.all(), joined) << seed;
+        ASSERT_EQ(b.all(), joined) << seed;
+    }
+}
+
+TEST(Exchange, NamesExactlyTheUnconfirmedKeysAndMovesNothing) {
+    FakeExchangeCopy a, b;
+    std::set<std::string> expected, named;
+    for (size_t i = 0; i < 5000; ++i) {
+        if (i % 11 != 0) a.set(tagged(i), "1");
+        if (i % 13 != 0) b.set(tagged(i), i % 17 == 0 ? "2" : "1");
+        if (i % 11 != 0 && (i % 13 == 0 || i % 17 == 0)) expected.insert(tagged(i));
+    }
+    a.make_table(), b.make_table();
+    Exchange exchange(a, kShard, {true, false, [&](const KeyDigest& key) { named.insert(key.key); }});
+    EXPECT_EQ(run_held(exchange, b), State::done);
+    EXPECT_EQ(named, expected);
+    EXPECT_EQ(a.merges + b.merges, 0u);
+}
+
+TEST(Exchange, AFewHintsAreNotConfirmedByListingALargeCopy) {
+    FakeExchangeCopy a, b;
+    for (size_t i = 0; i < 1000; ++i) (i < 10 ? a : b).set(tagged(i), "1");
+    Exchange exchange(a, kShard, {true, false, [](const KeyDigest&) {}});
+    EXPECT_EQ(run_held(exchange, b), State::failed);
+    EXPECT_EQ(b.listed, 0u);
+}
+
+TEST(Exchange, AStreamThatDoesNotAdvanceIsMalformed) {
+    EXPECT_TRUE(parse_reply(StreamRequest{kShard, 5}, encode(StreamReply{6, {{"{tag}k", "v"}}})));
+    EXPECT_FALSE(parse_reply(StreamRequest{kShard, 5}, encode(StreamReply{5, {}})));
+    EXPECT_FALSE(parse_reply(StreamRequest{kShard, 5}, encode(StreamReply{6, {{"{other}k", "v"}}})));
+}
+
 TEST(Exchange, MovesEachKindOfDifference) {
     FakeExchangeCopy a, b;
     a.set("{tag}mine", "a");

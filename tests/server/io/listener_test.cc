@@ -14,6 +14,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "server/io/poller.h"
+
 namespace torc {
 namespace {
 
@@ -77,6 +79,36 @@ class ListenerTest : public testing::Test {
     std::vector<std::pair<int, std::unique_ptr<ClientState>>> accepted_;
     asio::io_context context_{1};
 };
+
+TEST_F(ListenerTest, AnyPollerAcceptsAndLeavesABurstToTheContext) {
+    Poller busy, idle;
+    Listener listener = make();
+    options_.bind = {"127.0.0.1"};
+    options_.port = free_port();
+    ASSERT_TRUE(listener.open(options_));
+    listener.accept_on({&busy, &idle});
+    listener.start();
+    std::vector<OwnedFd> clients;
+    const auto connect_and_serve = [&](size_t count) {
+        for (size_t i = 0; i < count; ++i) clients.emplace_back(connect_tcp(options_.port));
+        idle.poll(10'000);
+        idle.serve();
+    };
+    connect_and_serve(1);
+    EXPECT_EQ(accepted_.size(), 1U);
+    connect_and_serve(100);
+    EXPECT_LT(accepted_.size(), 101U);
+    run_until_accepted(101);
+
+    options_.bind = {"*"};
+    ASSERT_TRUE(listener.move(options_));
+    connect_and_serve(1);
+    EXPECT_EQ(accepted_.size(), 102U);
+    busy.poll();
+    listener.close();
+    busy.serve();
+    EXPECT_EQ(accepted_.size(), 102U);
+}
 
 TEST_F(ListenerTest, AUnixConnectionIsLocalAndNamedByItsPath) {
     options_.unix_permissions = 0700;

@@ -100,14 +100,21 @@ void Evictor::take(SlotId, const Record& record) {
     worker_.host.post([] {});
 }
 
-/// Without a log, the replica that is full first does all the evicting, and only among its own shards. If hash tags
-/// have put most keys into the shards of others, it would delete keys in use and spare those. So a node whose own
+/// The first deletion waits until several are due, so that they share their frames and acknowledgements.
+uint64_t Evictor::promised_bytes() const {
+    constexpr uint64_t kMaxBatchBytes = 16 << 10, kBatchShare = 4096;
+    const uint64_t batch_bytes = std::min(kMaxBatchBytes, worker_.node.store->maxmemory() / kBatchShare);
+    return under_way_.promised_bytes() + allowance_bytes_ + (taken_.empty() ? batch_bytes : 0);
+}
+
+/// The replica that is full first does all the evicting. It deletes only among its own shards, which
+/// therefore shrink, and it moves keys to disk that the others' deletions must read back. So a node whose own
 /// shards are small waits for up to a sixteenth of maxmemory longer, and the others get full first.
 uint64_t Evictor::measure_allowance() {
     constexpr double kMinDeficit = 0.1, kFullDeficit = 0.3;  // of its own shards' mean size against that of all
     const Store& store = *worker_.node.store;
-    if (!worker_.node.evicts() || store.log_enabled() || worker_.node.loading.load() ||
-        store.maxmemory() == 0 || store.used_bytes() < store.maxmemory() / 2)
+    if (!worker_.node.evicts() || worker_.node.loading.load() || store.maxmemory() == 0 ||
+        store.used_bytes() < store.maxmemory() / 2)
         return 0;
     double keys = 0, shards = 0, own_keys = 0, own_shards = 0;
     for (ShardId shard = 0; shard < kShards; ++shard) {

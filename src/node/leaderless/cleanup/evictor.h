@@ -38,7 +38,7 @@ class Evictor final : public EvictionChoice {
     bool may_take_of(ShardId shard) override;
     Verdict judge(SlotId slot, const Record& record) override;
     void take(SlotId slot, const Record& record) override;
-    uint64_t promised_bytes() const override { return under_way_.promised_bytes() + allowance_bytes_; }
+    uint64_t promised_bytes() const override;
 
   private:
     uint64_t measure_allowance();

@@ -1,5 +1,6 @@
 #include "node/leaderless/cleanup/expirer.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -13,7 +14,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kKeysPerTick = 4096;
+constexpr int64_t kKeysPerMs = 48;
 constexpr size_t kKeysAtOnce = 512;  // of one shard
 constexpr size_t kMaxReading = 64;   // shards
 /// A key is tried again after this time if its read or its deletion has failed.
@@ -39,23 +40,37 @@ Expirer::Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy, TableDues
 void Expirer::on_timer() {
     const LocalReplica& local = peers_.local;
     if (!local.expires_actively() || local.writes_are_paused()) return;
-    local.release_locks();
     fields_.on_timer();
-    std::erase_if(reading_, [this](Batch& batch) { return expire(batch); });
-    size_t taken = 0;
-    // The tick goes round until no shard has more, since one shard may hold most of the keys.
-    const unsigned own_shards = (kShards - local.thread() + local.threads() - 1) / local.threads();
-    for (unsigned idle = 0; idle < own_shards;) {
-        ++idle;
-        if (taken >= kKeysPerTick || reading_.size() >= kMaxReading || fields_.is_full()) return;
-        Batch batch{static_cast<ShardId>(next_shard_), peers_.clock.now_ms(), {}};
+    shards_left_ = own_shards();
+    for (DueBatch& batch : reading_) batch.awaits_tick = false;
+}
+
+unsigned Expirer::own_shards() const {
+    return (kShards - peers_.local.thread() + peers_.local.threads() - 1) / peers_.local.threads();
+}
+
+bool Expirer::step(int64_t ms) {
+    KeyAllowance allowance(ms * kKeysPerMs);
+    const LocalReplica& local = peers_.local;
+    if (!local.expires_actively() || local.writes_are_paused()) return false;
+    std::erase_if(reading_, [&](DueBatch& batch) {
+        return allowance.has_more() && !batch.awaits_tick && expire(batch, allowance);
+    });
+    while (shards_left_ != 0 && allowance.has_more() && reading_.size() < kMaxReading) {
+        if (fields_.is_full()) {
+            shards_left_ = 0;
+            break;
+        }
+        --shards_left_;
+        DueBatch batch{static_cast<ShardId>(next_shard_), peers_.clock.now_ms(), {}};
         next_shard_ += local.threads();
         if (next_shard_ >= kShards) next_shard_ = local.thread();
         if (!take_due(batch)) continue;
-        taken += batch.refs.size();
-        if (batch.refs.size() >= kKeysAtOnce) idle = 0;
-        if (!expire(batch)) reading_.push_back(std::move(batch));
+        // The steps go round until no shard has more, since one shard may hold most of the keys.
+        if (batch.refs.size() >= kKeysAtOnce) shards_left_ = own_shards();
+        if (!expire(batch, allowance)) reading_.push_back(std::move(batch));
     }
+    return shards_left_ != 0 || !std::ranges::all_of(reading_, &DueBatch::awaits_tick);
 }
 
 bool Expirer::expires_leaderless(ShardId shard) const {
@@ -75,7 +90,7 @@ bool Expirer::expires_fields_of(std::string_view key) const {
     return is_linearizable_cell(ring, key) ? expires_linearizable(shard) : expires_leaderless(shard);
 }
 
-bool Expirer::take_due(Batch& batch) {
+bool Expirer::take_due(DueBatch& batch) {
     const int64_t now_ms = peers_.local.wall_ms();
     DueIndex& expiries = cluster_.dues[batch.shard].expiries;
     if ((expiries.next_ms() > now_ms && !table_dues_.has_due(batch.shard, TableDues::kExpiries, now_ms)) ||
@@ -90,15 +105,16 @@ bool Expirer::take_due(Batch& batch) {
 }
 
 /// Deletes the batch's keys that have been read. Returns true when none is left.
-bool Expirer::expire(Batch& batch) {
+bool Expirer::expire(DueBatch& batch, KeyAllowance& allowance) {
     const RingTable& ring = peers_.plans.ring();
     std::vector<std::string> leaderless = {"expire"}, linearizable = {"expire"};
-    copy_.visit_due(batch.shard, cluster_.dues[batch.shard].expiries, batch.refs,
-                    [&](std::string_view key, std::string_view cell) {
-                        if (is_switching_cell(ring, key)) return;
-                        if (outlives_fields(cell, peers_.local.wall_ms())) return fields_.add(0, key);
-                        (is_linearizable_cell(ring, key) ? linearizable : leaderless).emplace_back(key);
-                    });
+    const auto visit = [&](std::string_view key, std::string_view cell) {
+        if (is_switching_cell(ring, key)) return;
+        if (outlives_fields(cell, peers_.local.wall_ms())) return fields_.add(0, key);
+        (is_linearizable_cell(ring, key) ? linearizable : leaderless).emplace_back(key);
+    };
+    DueIndex& expiries = cluster_.dues[batch.shard].expiries;
+    allowance.spend(copy_.visit_due(batch, expiries, allowance.left(), visit));
     const auto run = [this](const std::vector<std::string>& words) {
         ClusterCounters::add(cluster_.counters.expired, words.size() - 1);
         peers_.runner.run(&kExpireCommand, words, {}, [](std::string_view) {});

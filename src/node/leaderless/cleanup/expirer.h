@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "node/leaderless/cleanup/cleanup_pace.h"
 #include "node/leaderless/cleanup/field_expirer.h"
 #include "node/leaderless/cleanup/table_dues.h"
 #include "node/leaderless/transfer/cell_copy.h"
@@ -19,27 +20,26 @@ class Expirer {
   public:
     Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy, TableDues& table_dues);
 
+    /// Makes the next steps go once round the shards.
     void on_timer();
+    /// Does the work of so many milliseconds, and returns true if there is more. No shard lock may be held.
+    bool step(int64_t ms);
 
   private:
-    struct Batch {
-        ShardId shard = 0;
-        int64_t begun_ms = 0;
-        std::vector<DueIndex::Ref> refs;  // still to be read
-    };
+    unsigned own_shards() const;
     bool expires_leaderless(ShardId shard) const;
     bool expires_linearizable(ShardId shard) const;
     bool expires_fields_of(std::string_view key) const;
-    bool take_due(Batch& batch);
-    bool expire(Batch& batch);
+    bool take_due(DueBatch& batch);
+    bool expire(DueBatch& batch, KeyAllowance& allowance);
 
     PeerLayer& peers_;
     ClusterCore& cluster_;
     CellCopy& copy_;
     TableDues& table_dues_;
     FieldExpirer fields_;
-    std::vector<Batch> reading_;
-    unsigned next_shard_ = 0;
+    std::vector<DueBatch> reading_;
+    unsigned next_shard_ = 0, shards_left_ = 0;
 };
 
 }  // namespace torc

@@ -20,7 +20,7 @@ namespace torc {
 namespace {
 
 constexpr unsigned kShardsPerTick = 64;
-constexpr unsigned kMaxReapsAtOnce = 8;
+constexpr unsigned kMaxReapsAtOnce = 16;
 constexpr size_t kMostKeys = 256;
 constexpr size_t kLeastHalved = 32;
 constexpr int64_t kTimeoutMs = 10'000;
@@ -33,7 +33,7 @@ constexpr int64_t kFreshMs = 1'000;
 constexpr unsigned kMostFresh = 16;  // of a shard
 /// With early reaping: tombstones are asked for at this age, and again so much later if they are still there.
 constexpr int64_t kEarlyMs = 1'000, kEarlyAgainMs = 8'000;
-constexpr unsigned kMostEarlyAtOnce = 32, kMostBatchesOfShard = 128;
+constexpr unsigned kMostEarlyAtOnce = 64, kMostBatchesOfShard = 128;
 /// Of keys that wait for their rounds, on one worker. Beyond, no more are asked for.
 constexpr size_t kMostConfirmedBytes = 4 << 20;
 constexpr int64_t kMostConfirmedMs = 60'000;
@@ -166,92 +166,123 @@ bool Reaper::wants_early_purge() {
 }
 
 void Reaper::on_timer() {
-    const unsigned workers = peers_.local.threads();
     peers_.local.release_locks();
-    std::erase_if(reading_, [this](Batch& batch) { return read_on(batch); });
-    for (auto& [shard, keys] : std::exchange(halves_, {})) ask(shard, std::move(keys));
     round_runner_.on_timer();
-    std::erase_if(confirmed_, [this](const Confirmed& confirmed) { return end_wait(confirmed); });
-    const bool early = confirmed_bytes_ < kMostConfirmedBytes && wants_early_purge() && cluster_.rounds->begin_grace();
-    unload_fresh(early && has_few_tombstones());
-    const unsigned most = early ? kMostEarlyAtOnce : kMaxReapsAtOnce;
-    for (unsigned n = 0; n < kShardsPerTick && running_ + reading_.size() < most; ++n) {
-        if (n == 0 && (!everybody_is_up() || peers_.plans.ring().state().level_switch)) return;
+    is_early_ =
+        wants_early_purge() && confirmed_bytes_ < kMostConfirmedBytes && cluster_.rounds->begin_grace();
+    shards_left_ = kShardsPerTick;
+    for (DueBatch& batch : reading_) batch.awaits_tick = false;
+    if (next_unloaded_ < kShards) return;
+    next_unloaded_ = peers_.local.thread();
+    unloads_all_ = peers_.clock.now_ms() - unloaded_ms_ >= kFreshMs;
+    if (unloads_all_) unloaded_ms_ = peers_.clock.now_ms();
+}
+
+/// A few tombstones can wait, so the pace rises only as they pile up. Each of the three parts has the whole
+/// allowance, since each key passes through all of them.
+bool Reaper::step(int64_t ms) {
+    constexpr int64_t kBytesPerTombstone = 48, kFew = 64'000, kDrainMs = 2'000, kMinKeysPerMs = 8,
+                      kMaxKeysPerMs = 128;
+    const int64_t tombstones = tombstone_bytes_ / kBytesPerTombstone / peers_.local.threads();
+    const KeyAllowance allowance(ms *
+                                 std::clamp((tombstones - kFew) / kDrainMs, kMinKeysPerMs, kMaxKeysPerMs));
+    const bool unloads_more = unload_fresh(allowance), purges_more = purge_confirmed(allowance);
+    return ask_about_due(allowance) || unloads_more || purges_more;
+}
+
+bool Reaper::ask_about_due(KeyAllowance allowance) {
+    const bool may_ask = everybody_is_up() && !peers_.plans.ring().state().level_switch;
+    const unsigned most = is_early_ ? kMostEarlyAtOnce : kMaxReapsAtOnce;
+    for (; !halves_.empty() && allowance.has_more(); halves_.pop_back()) {
+        allowance.spend(halves_.back().second.size());
+        ask(halves_.back().first, std::move(halves_.back().second));
+    }
+    std::erase_if(reading_, [&](DueBatch& batch) {
+        return allowance.has_more() && !batch.awaits_tick && read_on(batch, allowance);
+    });
+    if (!may_ask || running_ + reading_.size() >= most) shards_left_ = 0;
+    for (; shards_left_ != 0 && allowance.has_more() && running_ + reading_.size() < most; --shards_left_) {
         const auto shard = static_cast<ShardId>(next_shard_);
-        const bool has_more = shard % workers == peers_.local.thread() && cluster_.settled(shard) &&
+        const bool has_more = shard % peers_.local.threads() == peers_.local.thread() &&
+                              cluster_.settled(shard) &&
                               (has_linearizable_cells(peers_.plans.ring()) || purges_for_all(shard)) &&
-                              take_due(shard, early);
+                              take_due(shard, allowance);
         // All keys with one hash tag lie in one shard.
         if (has_more && ++batches_of_shard_ < kMostBatchesOfShard) continue;
         batches_of_shard_ = 0;
         next_shard_ = (next_shard_ + 1) % kShards;
     }
+    return shards_left_ != 0 || !std::ranges::all_of(reading_, &DueBatch::awaits_tick) || !halves_.empty();
 }
 
 bool Reaper::has_few_tombstones() const {
-    constexpr int64_t kMaxResidentBytes = 8 << 20, kShareOfMaxmemory = 16;
+    constexpr int64_t kMaxResidentBytes = 8 << 20, kShareOfMaxmemory = 8;
     const int64_t maxmemory = peers_.local.settings().maxmemory_bytes.load();
     return tombstone_bytes_ <= kMaxResidentBytes && (maxmemory == 0 || tombstone_bytes_ <= maxmemory / kShareOfMaxmemory);
 }
 
 /// Tombstones that will be purged within seconds may stay in memory, because the purge reads each twice.
-void Reaper::unload_fresh(bool keeps_them) {
-    const int64_t now = peers_.clock.now_ms();
-    const bool all = now - unloaded_ms_ >= kFreshMs;
-    if (all) unloaded_ms_ = now;
-    const LocalReplica& local = peers_.local;
-    for (unsigned shard = local.thread(); shard < kShards; shard += local.threads()) {
-        const unsigned fresh = cluster_.dues[shard].fresh_count.load(std::memory_order_relaxed);
-        if (fresh > (all ? 0 : kMostFresh)) copy_.unload_tombstones(static_cast<ShardId>(shard), keeps_them);
+bool Reaper::unload_fresh(KeyAllowance allowance) {
+    constexpr unsigned kUnloadsPerKey = 4;  // an unload is cheaper, and no other node repeats it
+    // A cache soon has enough of them for an early purge, and its eviction unloads the others.
+    const bool keeps_them = (is_early_ || peers_.local.evicts()) && has_few_tombstones();
+    for (; next_unloaded_ < kShards && allowance.has_more(); next_unloaded_ += peers_.local.threads()) {
+        const unsigned fresh = cluster_.dues[next_unloaded_].fresh_count.load(std::memory_order_relaxed);
+        if (fresh <= (unloads_all_ ? 0 : kMostFresh)) continue;
+        copy_.unload_tombstones(static_cast<ShardId>(next_unloaded_), keeps_them);
+        if (!keeps_them) allowance.spend(fresh / kUnloadsPerKey);
     }
+    return next_unloaded_ < kShards;
 }
 
 /// True when there may be more.
-bool Reaper::take_due(ShardId shard, bool early) {
+bool Reaper::take_due(ShardId shard, KeyAllowance& allowance) {
     DueIndex& tombstones = cluster_.dues[shard].tombstones;
     const int64_t now_ms = peers_.local.wall_ms();
-    const int64_t reap_after_ms = mutant("tombstone-reaped-early") ? 0 : early ? kEarlyMs : horizon_ms();
+    const int64_t reap_after_ms = mutant("tombstone-reaped-early") ? 0 : is_early_ ? kEarlyMs : horizon_ms();
     const int64_t until_ms = now_ms - reap_after_ms - 1;
     if (tombstones.next_ms() > until_ms && !table_dues_.has_due(shard, TableDues::kTombstones, until_ms))
         return false;
     ShardLock& lock = peers_.local.store().shard_lock(shard);
     if (!lock.try_lock()) return false;
-    Batch batch{shard, peers_.clock.now_ms(), {}, {}};
-    const int64_t again_ms = early ? kEarlyAgainMs : std::max(kLeastAgainMs, horizon_ms() / kAgainPart);
+    DueBatch batch{shard, peers_.clock.now_ms(), {}};
+    const int64_t again_ms = is_early_ ? kEarlyAgainMs : std::max(kLeastAgainMs, horizon_ms() / kAgainPart);
     tombstones.take(shard, until_ms, kMostKeys, now_ms - reap_after_ms + again_ms, batch.refs);
     lock.unlock();
     const bool is_full = batch.refs.size() == kMostKeys;
     if (!is_full) table_dues_.want(shard, TableDues::kTombstones, until_ms);
-    if (!batch.refs.empty() && !read_on(batch)) reading_.push_back(std::move(batch));
+    if (!batch.refs.empty() && !read_on(batch, allowance)) reading_.push_back(std::move(batch));
     return is_full;
 }
 
-/// True when all of the batch has been read, and the others are asked.
-bool Reaper::read_on(Batch& batch) {
+/// Asks the others about the tombstones that have been read. Returns true when none is left.
+bool Reaper::read_on(DueBatch& batch, KeyAllowance& allowance) {
     const int64_t old_ms = peers_.local.wall_ms() - horizon_ms();
-    copy_.visit_due(batch.shard, cluster_.dues[batch.shard].tombstones, batch.refs,
-                    [&](std::string_view key, std::string_view cell) {
-                        const CellView view = CellView::of_valid(cell);
-                        const bool is_early = stamp_ms(view.newest()) >= old_ms && !mutant("tombstone-reaped-early");
-                        if (!view.exists()) batch.keys.push_back({std::string(key), view.digest(), is_early});
-                    });
-    // What the disk refuses comes again.
-    if (!batch.refs.empty() && peers_.clock.now_ms() - batch.begun_ms < kTimeoutMs) return false;
-    if (has_linearizable_cells(peers_.plans.ring())) {
-        purge_linearizable(batch.keys);
-        if (!purges_for_all(batch.shard)) return true;
-    }
+    std::vector<Key> keys;
+    const auto visit = [&](std::string_view key, std::string_view cell) {
+        const CellView view = CellView::of_valid(cell);
+        const bool is_early = stamp_ms(view.newest()) >= old_ms && !mutant("tombstone-reaped-early");
+        if (!view.exists()) keys.push_back({std::string(key), view.digest(), is_early});
+    };
+    DueIndex& tombstones = cluster_.dues[batch.shard].tombstones;
+    allowance.spend(copy_.visit_due(batch, tombstones, allowance.left(), visit));
+    const bool has_linearizable = has_linearizable_cells(peers_.plans.ring());
+    if (has_linearizable) purge_linearizable(keys);
+    if (!has_linearizable || purges_for_all(batch.shard)) ask_by_kind(batch.shard, std::move(keys));
+    // The index names a tombstone again if the disk fails to read it.
+    return batch.refs.empty() || peers_.clock.now_ms() - batch.begun_ms >= kTimeoutMs;
+}
+
+void Reaper::ask_by_kind(ShardId shard, std::vector<Key> keys) {
     const auto kind_of = [this](const Key& key) { return std::pair(cluster_.placement.copies(key.name), key.is_early); };
-    while (!batch.keys.empty()) {
+    while (!keys.empty()) {
         // One operation's keys have the same number of copies, and wait for the same.
-        const auto kind = kind_of(batch.keys.front());
-        const auto others = std::stable_partition(batch.keys.begin(), batch.keys.end(),
+        const auto kind = kind_of(keys.front());
+        const auto others = std::stable_partition(keys.begin(), keys.end(),
                                                   [&](const Key& key) { return kind_of(key) == kind; });
-        std::vector<Key> keys(std::make_move_iterator(batch.keys.begin()), std::make_move_iterator(others));
-        batch.keys.erase(batch.keys.begin(), others);
-        ask(batch.shard, std::move(keys));
+        ask(shard, {std::make_move_iterator(keys.begin()), std::make_move_iterator(others)});
+        keys.erase(keys.begin(), others);
     }
-    return true;
 }
 
 /// Takes the tombstones of linearizable keys out of `keys`, and drops them on this node. No older value can be
@@ -288,14 +319,21 @@ void Reaper::await_rounds(ShardId shard, std::vector<Key> keys, ReapingRounds::G
     confirmed_.push_back({shard, std::move(keys), grace, peers_.clock.now_ms()});
 }
 
-/// False while they have to wait. What isn't reaped comes again by the index.
-bool Reaper::end_wait(const Confirmed& confirmed) {
+/// The oldest wait ends first. Tombstones that aren't purged come again by the index.
+bool Reaper::purge_confirmed(KeyAllowance allowance) {
     using Verdict = ReapingRounds::Verdict;
-    const Verdict verdict = cluster_.rounds->verdict(confirmed.grace, confirmed.shard);
-    if (verdict == Verdict::wait && peers_.clock.now_ms() - confirmed.since_ms < kMostConfirmedMs) return false;
-    if (verdict == Verdict::reap) reap(confirmed.keys);
-    confirmed_bytes_ -= bytes_of(confirmed.keys);
-    return true;
+    for (; !confirmed_.empty(); confirmed_.pop_front()) {
+        const Confirmed& confirmed = confirmed_.front();
+        const Verdict verdict = cluster_.rounds->verdict(confirmed.grace, confirmed.shard);
+        if (verdict == Verdict::wait && peers_.clock.now_ms() - confirmed.since_ms < kMostConfirmedMs) break;
+        if (!allowance.has_more()) return true;
+        if (verdict == Verdict::reap) {
+            reap(confirmed.keys);
+            allowance.spend(confirmed.keys.size());
+        }
+        confirmed_bytes_ -= bytes_of(confirmed.keys);
+    }
+    return false;
 }
 
 void Reaper::reap(const std::vector<Key>& keys) {

@@ -18,10 +18,12 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "node/leaderless/cleanup/cleanup_pace.h"
 #include "node/leaderless/cleanup/round_runner.h"
 #include "node/leaderless/cleanup/table_dues.h"
 #include "node/leaderless/transfer/cell_copy.h"
@@ -33,8 +35,10 @@ class Reaper {
   public:
     Reaper(PeerLayer& peers, CellCopy& copy, TableDues& table_dues);
 
-    /// Looks at a few shards for tombstones that this node answers for.
+    /// Makes the next steps look at a few shards for tombstones that this node answers for.
     void on_timer();
+    /// Does the work of so many milliseconds, and returns true if there is more. No shard lock may be held.
+    bool step(int64_t ms);
 
   private:
     class ReapOp;
@@ -51,25 +55,20 @@ class Reaper {
         ReapingRounds::Grace grace;
         int64_t since_ms = 0;
     };
-    /// Tombstones of a shard that are being read.
-    struct Batch {
-        ShardId shard = 0;
-        int64_t begun_ms = 0;
-        std::vector<DueIndex::Ref> refs;  // still to come
-        std::vector<Key> keys;
-    };
     bool everybody_is_up() const;
     bool purges_for_all(ShardId shard) const;
     int64_t horizon_ms() const;
     bool wants_early_purge();
     bool has_few_tombstones() const;
-    void unload_fresh(bool keeps_them);
-    bool take_due(ShardId shard, bool early);
-    bool read_on(Batch& batch);
+    bool unload_fresh(KeyAllowance allowance);
+    bool ask_about_due(KeyAllowance allowance);
+    bool take_due(ShardId shard, KeyAllowance& allowance);
+    bool read_on(DueBatch& batch, KeyAllowance& allowance);
+    void ask_by_kind(ShardId shard, std::vector<Key> keys);
     void purge_linearizable(std::vector<Key>& keys);
     void ask(ShardId shard, std::vector<Key> keys);
     void await_rounds(ShardId shard, std::vector<Key> keys, ReapingRounds::Grace grace);
-    bool end_wait(const Confirmed& confirmed);
+    bool purge_confirmed(KeyAllowance allowance);
     void reap(const std::vector<Key>& keys);
     static size_t bytes_of(const std::vector<Key>& keys);
 
@@ -78,11 +77,14 @@ class Reaper {
     CellCopy& copy_;
     TableDues& table_dues_;
     RoundRunner round_runner_;
-    std::vector<Batch> reading_;
-    std::vector<Confirmed> confirmed_;
+    std::vector<DueBatch> reading_;
+    std::deque<Confirmed> confirmed_;
     size_t confirmed_bytes_ = 0;
     std::vector<std::pair<ShardId, std::vector<Key>>> halves_;  // of what somebody didn't agree on
-    unsigned next_shard_ = 0;
+    bool is_early_ = false;
+    unsigned next_shard_ = 0, shards_left_ = 0;
+    unsigned next_unloaded_ = kShards;  // a shard
+    bool unloads_all_ = false;
     unsigned batches_of_shard_ = 0;  // in a row
     unsigned running_ = 0;
     int64_t unloaded_ms_ = 0;

@@ -24,7 +24,7 @@ void HandoffWalk::go_on(const std::function<bool(const KeyDigest&)>& visit) {
         damaged_keys_.insert(damaged_keys_.end(), damage.keys.begin(), damage.keys.end());
         has_met_lost_block_ |= damage.has_lost_block;
     }
-    // Each read takes a tick, so the disk is asked for the remaining slots at once.
+    // A pass goes on only at a tick, so the disk is asked for the remaining slots at once.
     for (unsigned slot = slot_ + 1; slot < end_; ++slot)
         listings_.prepare(static_cast<SlotId>(slot), SlotListings::Sizes::small);
 }

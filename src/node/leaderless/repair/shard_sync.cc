@@ -15,7 +15,6 @@
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 #include "keyspace/cluster_state/replica_disks.h"
-#include "keyspace/cluster_state/shared_copy.h"
 #include "node/leaderless/transfer/whole_cell_ops.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
@@ -25,7 +24,6 @@ namespace torc {
 namespace {
 
 constexpr unsigned kMostAtOnce = 16;
-constexpr int64_t kStepTimeoutMs = 5'000;
 /// Owners that are taken for dead are settled without after so long, and so long after this node's start.
 constexpr int64_t kShowUpMs = 2'000;
 constexpr int64_t kWatchMs = 500;
@@ -34,120 +32,15 @@ ReplicaDisks disks_of(const PeerLayer& peers) {
     return {peers.plans.topology(), peers.cluster};
 }
 
-/// A node that is catching up asks for all keys that it must keep, but shows only those that both keep. So it
-/// also fetches the keys with a reduced replication factor that the peer has yet to hand off.
-Copies min_copies_to_ask_for(const PeerLayer& peers, ShardId shard, NodeId peer) {
-    const ClusterCore& cluster = peers.cluster;
-    const bool wants_all = !cluster.placement.is_plain() && !cluster.settled(shard);
-    return least_shared(peers.plans.ring(), shard, cluster.self, wants_all ? cluster.self : peer);
-}
-
 }  // namespace
-
-/// One comparison of a shard with one peer.
-class ShardSync::ExchangeOp final : public BusOp {
-  public:
-    ExchangeOp(ShardSync& sync, ShardId shard, NodeId peer, Goal goal, Compared done)
-        : sync_(sync),
-          shard_(shard),
-          peer_(peer),
-          goal_(goal),
-          done_(std::move(done)),
-          least_(min_copies_to_ask_for(sync.peers_, shard, peer)),
-          shared_(sync.copy_, sync.cluster_, least_shared(sync.peers_.plans.ring(), shard, sync.cluster_.self, peer)),
-          exchange_(shared_, shard) {}
-
-    /// True when it's over.
-    bool advance() {
-        sync_.copy_.compare_with(peer_, goal_ == Goal::own_copy);
-        if (goal_ == Goal::own_copy && disks_of(sync_.peers_).state_of(peer_) != DiskState::healthy)
-            exchange_.stop_pushing();
-        for (;;) {
-            switch (exchange_.step()) {
-                case Exchange::State::request: {
-                    const std::string request = exchange_.next_request();
-                    sync_.peers_.transfer_rate.spend(request.size());
-                    const ExchangeMessage message{.op = number, .bytes = request, .least = least_};
-                    if (!sync_.peers_.links.send_exchange(peer_, message)) return end(false);
-                    request_ = request;
-                    sent_ms_ = sync_.peers_.clock.now_ms();
-                    return false;
-                }
-                case Exchange::State::waiting:
-                case Exchange::State::later:
-                    return false;
-                case Exchange::State::done:
-                    return end(true);
-                case Exchange::State::failed:
-                    return end(false);
-            }
-        }
-    }
-
-    bool on_exchange_reply(NodeId from, const ExchangeMessage& reply) override {
-        if (from != peer_) return false;
-        if (reply.status == BusStatus::later) {
-            again_ = true;
-            return false;
-        }
-        if (reply.status != BusStatus::done) return end(false);
-        sync_.peers_.transfer_rate.spend(reply.bytes.size());
-        exchange_.on_reply(reply.bytes);
-        return advance();
-    }
-    bool on_peer_lost(NodeId peer) override { return peer == peer_ && end(false); }
-    bool on_tick(int64_t now) override {
-        if (std::exchange(again_, false)) {
-            if (!sync_.peers_.links.send_exchange(peer_, {.op = number, .bytes = request_, .least = least_}))
-                return end(false);
-            // A peer with a faulty disk may answer `later` for ever.
-            if (disks_of(sync_.peers_).state_of(peer_) == DiskState::healthy) sent_ms_ = now;
-            return now - sent_ms_ > kStepTimeoutMs && end(false);
-        }
-        if (sent_ms_ != 0 && sync_.peers_.links.is_transferring(peer_, now)) sent_ms_ = now;
-        if (sync_.copy_.listings().is_reading(shard_) && sync_.cluster_.disk == DiskState::healthy)
-            sent_ms_ = now;
-        if (sent_ms_ != 0 && now - sent_ms_ > kStepTimeoutMs) return end(false);
-        return advance();
-    }
-    bool on_deadline() override { return end(false); }
-
-  private:
-    bool end(bool good) {
-        if (std::exchange(over_, true)) return true;
-        const ExchangeStats& stats = exchange_.stats();
-        ClusterCounters& counters = sync_.cluster_.counters;
-        ClusterCounters::add(counters.exchanges);
-        ClusterCounters::add(counters.repaired_in, stats.pulled);
-        ClusterCounters::add(counters.repaired_out, stats.pushed);
-        // The trees differ and no key does: one of them is wrong, unless they count linearizable keys.
-        if (good && !exchange_.was_equal() && stats.keys_differing == 0 &&
-            !has_linearizable_cells(sync_.peers_.plans.ring()))
-            for (unsigned slot = shard_ * kSlotsPerShard; slot < (shard_ + 1u) * kSlotsPerShard; ++slot)
-                (void)sync_.copy_.correct_leaves(static_cast<SlotId>(slot));
-        done_(good, exchange_);
-        return true;
-    }
-
-    ShardSync& sync_;
-    const ShardId shard_;
-    const NodeId peer_;
-    const Goal goal_;
-    const Compared done_;
-    const Copies least_;
-    SharedCopy shared_;
-    Exchange exchange_;
-    std::string request_;
-    int64_t sent_ms_ = 0;
-    bool again_ = false;
-    bool over_ = false;
-};
 
 ShardSync::ShardSync(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler)
     : peers_(peers),
       cluster_(peers.cluster),
       local_(peers.local),
       copy_(worker, peers, reconciler),
+      exchanges_(peers, copy_),
+      handoff_comparisons_(peers, exchanges_),
       table_dues_(peers),
       reaper_(peers, copy_, table_dues_),
       trimmer_(peers, copy_),
@@ -169,16 +62,9 @@ ShardSync::~ShardSync() = default;
 CatchUp::Compare ShardSync::compare_at_once(Goal goal) {
     return [this, goal](ShardId shard, NodeId owner, std::function<void(bool)> done) {
         local_.release_locks();
-        compare(shard, owner, goal, [done = std::move(done)](bool good, const Exchange&) { done(good); });
+        exchanges_.compare(shard, owner, goal,
+                           [done = std::move(done)](bool good, const Exchange&) { done(good); });
     };
-}
-
-std::optional<std::string> ShardSync::answer(NodeId peer, Copies least, std::string_view request) {
-    if (local_.is_loading()) return std::string();
-    local_.release_locks();
-    copy_.compare_with(peer);
-    SharedCopy shared(copy_, cluster_, least);
-    return answer_exchange(shared, request);
 }
 
 void ShardSync::on_timer() {
@@ -196,6 +82,17 @@ void ShardSync::on_timer() {
     trimmer_.on_timer();
     watch_comparisons();
     copy_.age_cold(now);
+    cleanup_pace_.wake(now);
+}
+
+void ShardSync::clean_up() {
+    if (const int64_t ms = cleanup_pace_.take_ms(peers_.clock.now_ms()); ms > 0) {
+        local_.release_locks();
+        const bool expires_more = expirer_.step(ms), reaps_more = reaper_.step(ms);
+        if (!expires_more && !reaps_more) return cleanup_pace_.rest();
+        copy_.fetch({});
+    }
+    local_.host().wake_within(CleanupPace::kStepMs);
 }
 
 void ShardSync::spread_what_came_along() {
@@ -344,7 +241,7 @@ bool ShardSync::start_one(ShardId shard, ShardState& state, int64_t now) {
     ++state.running;
     ++running_;
     const uint64_t proves_for = would_prove(shard, state, best) ? unsettles : kProvesNothing;
-    Compared done = [this, shard, best, proves_for](bool good, const Exchange& exchange) {
+    Exchanges::Done done = [this, shard, best, proves_for](bool good, const Exchange& exchange) {
         // The trees also differ by linearizable keys whose entries are on their way.
         const bool is_equal = exchange.was_equal() || (has_linearizable_cells(peers_.plans.ring()) &&
                                                        exchange.stats().keys_differing == 0);
@@ -352,14 +249,8 @@ bool ShardSync::start_one(ShardId shard, ShardState& state, int64_t now) {
     };
     // If all disks have filled up, one replica must still get in sync, or no flush could make room.
     const bool catches_up = !cluster_.settled(shard) && !repairs_.contains(shard);
-    compare(shard, best, catches_up ? Goal::own_copy : Goal::equal_copies, std::move(done));
+    exchanges_.compare(shard, best, catches_up ? Goal::own_copy : Goal::equal_copies, std::move(done));
     return true;
-}
-
-void ShardSync::compare(ShardId shard, NodeId peer, Goal goal, Compared done) {
-    const uint64_t number =
-        peers_.ops.add(std::make_unique<ExchangeOp>(*this, shard, peer, goal, std::move(done)), 600'000).number;
-    peers_.ops.step(number, [](BusOp& op) { return static_cast<ExchangeOp&>(op).advance(); });
 }
 
 void ShardSync::ended(ShardId shard, NodeId peer, bool good, bool equal, uint64_t unsettles,
@@ -785,6 +676,25 @@ std::vector<KeyDigest> ShardSync::next_batch(ShardState& state) {
     return keys;
 }
 
+/// Returns true if the shard's handoff begins with a comparison, now or when there is room for one.
+bool ShardSync::compares_before_handoff(ShardId shard, ShardState& state) {
+    constexpr int64_t kCompareAgainMs = 10'000;
+    const std::vector<NodeId> owners = keepers(shard, kAllOwners);
+    if (peers_.clock.now_ms() < state.compare_again_ms || !handoff_comparisons_.suits(shard, owners))
+        return false;
+    state.retry_ms = 0;
+    if (!handoff_comparisons_.has_room()) return true;
+    state.pass = nullptr;
+    state.handing_off = true;
+    ++handing_off_;
+    handoff_comparisons_.start(shard, owners, [this, shard] {
+        shards_[shard].compare_again_ms = peers_.clock.now_ms() + kCompareAgainMs;
+        hand_off_ended(shard, true);
+        start_more();
+    });
+    return true;
+}
+
 void ShardSync::hand_off(ShardId shard, ShardState& state) {
     TORC_CHECK(!state.handing_off);
     if (handing_off_ >= kMostHandOffs) return;
@@ -796,6 +706,7 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
     local_.release_locks();
     if (state.pass == nullptr || state.pass->kinds != kinds ||
         (state.pass->walk.is_over() && !state.pass->awaits_damaged_records)) {
+        if (kinds.front() == kAllOwners && compares_before_handoff(shard, state)) return;
         const int64_t bytes = cluster_.cells[shard].bytes.load(std::memory_order_relaxed);
         state.pass = std::make_unique<HandoffPass>(HandoffPass{{copy_.listings(), shard}, kinds, bytes});
     }

@@ -22,7 +22,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_set>
@@ -33,6 +32,8 @@
 #include "node/leaderless/cleanup/trimmer.h"
 #include "node/leaderless/repair/backer_fetch.h"
 #include "node/leaderless/repair/catch_up.h"
+#include "node/leaderless/repair/exchanges.h"
+#include "node/leaderless/repair/handoff_comparison.h"
 #include "node/leaderless/repair/handoff_walk.h"
 #include "node/leaderless/repair/lease_verifier.h"
 #include "node/leaderless/repair/table_repair.h"
@@ -47,14 +48,16 @@ class ShardSync {
     ~ShardSync();
 
     void on_timer();
-    /// The responder's side of an exchange (answer_exchange()).
-    std::optional<std::string> answer(NodeId peer, Copies least, std::string_view request);
+    void end_turn() {
+        backer_fetch_.end_turn();
+        if (__builtin_expect(cleanup_pace_.is_awake(), 0)) clean_up();
+    }
 
     /// A key whose context has grown long was written.
     void want_trim(std::string key) { trimmer_.want(std::move(key)); }
 
+    Exchanges& exchanges() { return exchanges_; }
     CatchUp& catch_up() { return catch_up_; }
-    BackerFetch& backer_fetch() { return backer_fetch_; }
     LeaseVerifier& lease_verifier() { return lease_verifier_; }
 
     /// How a repair of one shard ended.
@@ -77,7 +80,6 @@ class ShardSync {
     /// In place of unsettle_count(), of a comparison that a repair wants.
     static constexpr uint64_t kProvesNothing = UINT64_MAX;
 
-    class ExchangeOp;
     class HandOffOp;
     /// A pass over a shard that offers its foreign keys to those who keep them.
     struct HandoffPass {
@@ -93,6 +95,7 @@ class ShardSync {
         int64_t begun_ms = 0;                   // and when that was
         int64_t last_ms = 0;                    // any comparison
         int64_t retry_ms = 0;                   // not before
+        int64_t compare_again_ms = 0;           // until then a handoff begins without a comparison
         unsigned running = 0;
         bool handing_off = false;
         bool equal = true;  // at the last look
@@ -110,13 +113,9 @@ class ShardSync {
         Repaired result;
         std::vector<std::function<void(const Repaired&)>> done;
     };
-    using Compared = std::function<void(bool good, const Exchange& exchange)>;
-    enum class Goal : uint8_t {
-        equal_copies,
-        own_copy,  // commands wait until this node has the peer's writes, even if a disk is full
-    };
-    void compare(ShardId shard, NodeId peer, Goal goal, Compared done);
+    using Goal = Exchanges::Goal;
     CatchUp::Compare compare_at_once(Goal goal);
+    void clean_up();
     void start_more();
     bool follows_leader(ShardId shard) const;
     void settle_without_comparing(const ShardSet& ours);
@@ -138,6 +137,7 @@ class ShardSync {
     std::vector<NodeId> keepers(ShardId shard, Copies copies) const;
     std::vector<Copies> kinds_to_hand_off(ShardId shard) const;
     std::vector<KeyDigest> next_batch(ShardState& state);
+    bool compares_before_handoff(ShardId shard, ShardState& state);
     void hand_off(ShardId shard, ShardState& state);
     void end_empty_pass(ShardId shard, ShardState& state);
     void hand_off_ended(ShardId shard, bool good);  // at once again, or after a pause
@@ -151,10 +151,13 @@ class ShardSync {
     ClusterCore& cluster_;
     const LocalReplica& local_;
     CellCopy copy_;
+    Exchanges exchanges_;
+    HandoffComparisons handoff_comparisons_;
     TableDues table_dues_;
     Reaper reaper_;
     Trimmer trimmer_;
     Expirer expirer_;
+    CleanupPace cleanup_pace_;
     CatchUp catch_up_;
     BackerFetch backer_fetch_;
     LeaseVerifier lease_verifier_;

@@ -32,8 +32,9 @@ CellCopy::CellCopy(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler)
       peers_(peers),
       reconciler_(reconciler),
       cells_(*worker_store(worker), peers.cluster),
-      records_(worker.host, cells_.store()),
-      listings_(worker.host, cells_.store(), peers.cluster) {}
+      records_(peers.steps.reader(), cells_.store()),
+      listings_(peers.steps.reader(), cells_.store(), peers.cluster),
+      recent_listings_(peers.steps.reader(), cells_.store(), peers.cluster, Among::outside_table) {}
 
 Store* CellCopy::worker_store(WorkerCore& worker) {
     return worker.node.store.get();
@@ -41,6 +42,25 @@ Store* CellCopy::worker_store(WorkerCore& worker) {
 
 const MerkleForest& CellCopy::forest() const {
     return worker_.node.cluster->forest;
+}
+
+ShardSize CellCopy::size(ShardId shard) const {
+    const int64_t bytes = peers_.cluster.cells[shard].bytes.load(std::memory_order_relaxed);
+    return {static_cast<uint64_t>(std::max<int64_t>(bytes, 0)),
+            peers_.local.store().table_generation(shard) != 0};
+}
+
+bool CellCopy::has_time() {
+    return peers_.steps.has_time();
+}
+
+void CellCopy::begin_comparison(SlotId slot) {
+    listings_.outdate(slot);
+    recent_listings_.outdate(slot);
+}
+
+bool CellCopy::is_listing(ShardId shard) const {
+    return listings_.is_reading(shard) || recent_listings_.is_reading(shard);
 }
 
 size_t CellCopy::max_item_bytes() const {
@@ -55,9 +75,11 @@ void CellCopy::age_cold(int64_t now_ms) {
         maxmemory == 0 ? kMaxCopyBytes : std::clamp(maxmemory / kPartOfMemory, kLeastBytes, kMaxCopyBytes);
     const auto each = static_cast<size_t>(bytes) / worker_.count / 2;
     records_.set_bound(each);
-    listings_.set_bound(each);
+    listings_.set_bound(each / 2);
+    recent_listings_.set_bound(each / 2);
     records_.age(now_ms);
     listings_.age(now_ms);
+    recent_listings_.age(now_ms);
     release_if_large(out_);
     if (worker_.index != 0) return;
     cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes));
@@ -86,7 +108,7 @@ bool CellCopy::correct_leaves(SlotId slot) {
 }
 
 bool CellCopy::list(const KeyRange& range, std::vector<KeyDigest>& out) {
-    const SlotListing* const listing = listings_.find(range.slot);
+    const SlotListing* const listing = listings_of(range).find(range.slot);
     if (listing == nullptr) return false;
     out.clear();
     for (const SlotListing::Entry& entry : listing->keys(range.lowest_hash())) {
@@ -108,6 +130,7 @@ void CellCopy::fetch(std::span<const std::string_view> keys) {
     }
     records_.read_on();
     listings_.read_on();
+    recent_listings_.read_on();
 }
 
 Record* CellCopy::due_record(const DueIndex::Ref& ref, bool& later) {
@@ -145,12 +168,15 @@ Record* CellCopy::due_record(const DueIndex::Ref& ref, bool& later) {
     return due;
 }
 
-void CellCopy::visit_due(ShardId shard, DueIndex& index, std::vector<DueIndex::Ref>& refs,
-                         const std::function<void(std::string_view key, std::string_view cell)>& visit) {
+size_t CellCopy::visit_due(DueBatch& batch, DueIndex& index, size_t limit,
+                           const std::function<void(std::string_view key, std::string_view cell)>& visit) {
     records_.take_read();
-    const std::unique_lock lock(cells_.store().shard_lock(shard), std::try_to_lock);
-    if (!lock) return;
-    std::erase_if(refs, [&](const DueIndex::Ref& ref) {
+    std::vector<DueIndex::Ref>& refs = batch.refs;
+    batch.awaits_tick = true;
+    const std::unique_lock lock(cells_.store().shard_lock(batch.shard), std::try_to_lock);
+    if (!lock) return 0;
+    limit = std::min(limit, refs.size());
+    const auto is_done = [&](const DueIndex::Ref& ref) {
         bool later = false;
         const Record* const record = due_record(ref, later);
         if (record != nullptr)
@@ -158,7 +184,11 @@ void CellCopy::visit_due(ShardId shard, DueIndex& index, std::vector<DueIndex::R
         else if (!later)
             index.drop(ref);  // its key has gone without a word
         return record != nullptr || !later;
-    });
+    };
+    const auto done = std::remove_if(refs.end() - static_cast<ptrdiff_t>(limit), refs.end(), is_done);
+    batch.awaits_tick = done == refs.end();
+    refs.erase(done, refs.end());
+    return limit;
 }
 
 void CellCopy::unload_tombstones(ShardId shard, bool keeps_them) {

@@ -23,14 +23,26 @@ class Reconciler;
 struct PeerLayer;
 struct WorkerCore;
 
+/// Keys of one shard that a DueIndex has called due, and that are still to be visited.
+struct DueBatch {
+    ShardId shard = 0;
+    int64_t begun_ms = 0;
+    std::vector<DueIndex::Ref> refs = {};
+    bool awaits_tick = false;  // its last visit got no key, so another one would only take time from others
+};
+
 class CellCopy final : public ExchangeCopy {
   public:
     CellCopy(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler);
 
     const MerkleForest& forest() const override;
     bool list(const KeyRange& range, std::vector<KeyDigest>& out) override;
-    void prepare_listing(SlotId slot) override { listings_.prepare(slot); }
-    void begin_comparison(SlotId slot) override { listings_.outdate(slot); }
+    ShardSize size(ShardId shard) const override;
+    bool has_time() override;
+    void prepare_listing(const KeyRange& range) override { listings_of(range).prepare(range.slot); }
+    void begin_comparison(SlotId slot) override;
+    /// True while the disk is read for a listing of one of the shard's slots.
+    bool is_listing(ShardId shard) const;
     SlotListings& listings() { return listings_; }
     /// Of a cell in pages beyond ClusterCore::most_light_weight(), the head.
     Read read(std::string_view key, std::string& cell) override;
@@ -52,9 +64,10 @@ class CellCopy final : public ExchangeCopy {
     bool forget_damaged(std::string_view name);
 
     /// Visits those of a shard's cells that `index` has called due and that can be had, and takes them off
-    /// `refs`: they are in memory then, for the command that follows. The rest is on its way: call again.
-    void visit_due(ShardId shard, DueIndex& index, std::vector<DueIndex::Ref>& refs,
-                   const std::function<void(std::string_view key, std::string_view cell)>& visit);
+    /// the batch: they are in memory then, for the command that follows. The rest is on its way: call again.
+    /// It looks at `limit` references at most, and returns their number.
+    size_t visit_due(DueBatch& batch, DueIndex& index, size_t limit,
+                     const std::function<void(std::string_view key, std::string_view cell)>& visit);
     /// Moves the cells of a shard's tombstones to the log, if it isn't locked. With `keeps_them`, those
     /// that are in memory now stay there.
     void unload_tombstones(ShardId shard, bool keeps_them);
@@ -65,6 +78,9 @@ class CellCopy final : public ExchangeCopy {
 
   private:
     static Store* worker_store(WorkerCore& worker);
+    SlotListings& listings_of(const KeyRange& range) {
+        return range.is_outside_tables ? recent_listings_ : listings_;
+    }
     /// A record's value, in memory or as it was read, and then where it lies. The shard is locked.
     struct Found {
         Read read = Read::absent;  // also if it is `damaged`
@@ -88,6 +104,7 @@ class CellCopy final : public ExchangeCopy {
     CellStore cells_;
     ColdRecords records_;
     SlotListings listings_;
+    SlotListings recent_listings_;  // of the keys outside tables
     NodeId peer_ = 0;
     bool commands_wait_ = false;
     std::string out_;

@@ -1,10 +1,12 @@
 #include "node/leaderless/transfer/cold_records.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "engine/log/segment_set.h"
+#include "engine/table/table.h"
 #include "keyspace/keyspace.h"
 
 namespace torc {
@@ -37,7 +39,8 @@ const StoredRecord* ColdRecords::find(LogAddress address, Need need) {
 }
 
 const StoredRecord* ColdRecords::find(SpaceId space, const KeyRef& key, LogAddress address, Need need) {
-    return find(address, address.is_in_table() ? Asked{space, key.slot, std::string(key.bytes)} : Asked{},
+    return find(address,
+                address.is_in_table() ? Asked{space, key.slot, key.hash, std::string(key.bytes)} : Asked{},
                 need);
 }
 
@@ -85,6 +88,7 @@ void ColdRecords::take_read() {
 void ColdRecords::read_on() {
     if (reading_->busy.load(std::memory_order_acquire)) return;
     take_read();
+    if (reading_->has_failed.load()) return;
     const auto is_here = [this](const Wanted::value_type& wanted) {
         return recent_.contains(wanted.first) || older_.contains(wanted.first);
     };
@@ -98,32 +102,42 @@ void ColdRecords::read_on() {
     perhaps_.clear();
     reading_->busy.store(true, std::memory_order_relaxed);
     const size_t room = bound_ - std::min(bound_, bytes_);
-    host_.run_blocking([reading = reading_, addresses = std::move(addresses), needed, room, &store = store_] {
-        size_t bytes = 0;
-        for (size_t i = 0; i < addresses.size() && (i < needed || bytes < room); ++i) {
-            const auto& [units, asked] = addresses[i];
-            if (reading->records.contains(units)) continue;
-            auto stored =
-                store.read(asked.space, make_key_ref(asked.name, asked.slot, store.hash_seed()), {units});
-            // A failed read is retried later. A damaged record is reported, because a retry won't help.
-            if (!stored && stored.error().kind != ErrorKind::corrupt) continue;
-            Kept& kept = reading->records[units];
-            kept.asked = asked;
-            if (stored) {
-                kept.stored = std::move(*stored);
-                shrink(kept.stored);
-            } else {
-                kept.stored.value_damaged = true;
-            }
-            kept.bytes = sizeof(Records::value_type) + 2 * sizeof(void*) + kept.stored.bytes.capacity() +
-                         asked.name.size();
-            bytes += kept.bytes;
+    host_.run_blocking([reading = reading_, addresses = std::move(addresses), needed, room,
+                        &store = store_]() mutable { reading->read(store, addresses, needed, room); });
+}
+
+void ColdRecords::Reading::read(const Store& store, std::span<std::pair<uint64_t, Asked>> addresses,
+                                size_t needed, size_t room) {
+    std::ranges::stable_sort(addresses.subspan(needed), {},
+                             [](const auto& each) { return each.second.point(); });
+    KeptBlocks blocks;
+    size_t bytes = 0;
+    for (size_t i = 0; i < addresses.size() && (i < needed || bytes < room); ++i) {
+        const auto& [units, asked] = addresses[i];
+        if (records.contains(units)) continue;
+        auto stored = store.read(asked.space, {asked.name, asked.hash, asked.slot}, {units}, true, &blocks);
+        // A failed read is retried later. A damaged record is reported, because a retry won't help.
+        if (!stored && stored.error().kind != ErrorKind::corrupt) {
+            has_failed.store(true);
+            continue;
         }
-        reading->busy.store(false, std::memory_order_release);
-    });
+        Kept& kept = records[units];
+        kept.asked = asked;
+        if (stored) {
+            kept.stored = std::move(*stored);
+            shrink(kept.stored);
+        } else {
+            kept.stored.value_damaged = true;
+        }
+        kept.bytes = sizeof(Records::value_type) + 2 * sizeof(void*) + kept.stored.bytes.capacity() +
+                     asked.name.size();
+        bytes += kept.bytes;
+    }
+    busy.store(false, std::memory_order_release);
 }
 
 void ColdRecords::age(int64_t now_ms) {
+    reading_->has_failed.store(false);
     read_on();
     if (now_ms - aged_ms_ < kKeptMs) return;
     aged_ms_ = now_ms;

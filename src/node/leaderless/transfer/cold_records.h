@@ -1,5 +1,5 @@
-// A cache of records for background work. They are read on a thread that may block, in the log's order, and
-// kept until they are used or have been idle for a while. They count as the store's memory.
+// A cache of records for background work. They are read on a thread that may block, in the order of the
+// files, and kept until they are used or have been idle for a while. They count as the store's memory.
 //
 // A record that is needed now is always read. One that is only likely to be needed is read while the cache is
 // below its bound.
@@ -12,11 +12,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 #include "bus/worker_host.h"
 #include "engine/store.h"
+#include "engine/table/table_entry.h"
 
 namespace torc {
 
@@ -39,7 +42,7 @@ class ColdRecords {
     /// Adds the records of a finished read to the cache.
     void take_read();
     /// Calls take_read(), and starts reading all wanted records unless a read is running. Call it after a
-    /// batch of find() calls, because each read takes a tick.
+    /// batch of find() calls, so that they share one task.
     void read_on();
     /// Drops idle records. Call it at each tick.
     void age(int64_t now_ms);
@@ -49,7 +52,9 @@ class ColdRecords {
     struct Asked {
         SpaceId space = 0;
         SlotId slot = 0;
+        uint64_t hash = 0;
         std::string name;
+        TablePoint point() const { return {slot, space, table_position(hash)}; }
         friend bool operator==(const Asked&, const Asked&) = default;
     };
     using Wanted = std::map<uint64_t, Asked>;  // by address
@@ -60,8 +65,13 @@ class ColdRecords {
     };
     using Records = std::unordered_map<uint64_t, Kept>;  // by log address
     struct Reading {
+        /// Reads the first `needed` records, and others up to `room` bytes in all. Blocks on the disk.
+        void read(const Store& store, std::span<std::pair<uint64_t, Asked>> addresses, size_t needed,
+                  size_t room);
+
         std::atomic<bool> busy{false};
-        Records records;  // only touched by the worker while not busy
+        Records records;                      // only touched by the worker while not busy
+        std::atomic<bool> has_failed{false};  // the next read then waits for the tick
     };
     const StoredRecord* find(LogAddress address, const Asked& asked, Need need);
     void clear(Records& records);

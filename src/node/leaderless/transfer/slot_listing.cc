@@ -24,24 +24,26 @@ bool may_have_table_keys(Store& store, SlotId slot) {
 
 }  // namespace
 
-size_t SlotListing::count_keys(Store& store, SlotId slot) {
+size_t SlotListing::count_keys(Store& store, SlotId slot, Among among) {
     const HashIndex* const index = store.table(0, slot);
-    return count_table_keys(store, slot) + (index == nullptr ? 0 : index->size());
+    return (among == Among::all ? count_table_keys(store, slot) : 0) + (index == nullptr ? 0 : index->size());
 }
 
-bool SlotListing::is_in_memory(Store& store, SlotId slot) {
-    if (may_have_table_keys(store, slot)) return false;
+bool SlotListing::is_in_memory(Store& store, SlotId slot, Among among) {
+    if (among == Among::all && may_have_table_keys(store, slot)) return false;
     bool has_cold_keys = false;
     KeyCursor(store).walk_index(slot, [&](const WalkedKey& key) { has_cold_keys |= key.record == nullptr; });
     return !has_cold_keys;
 }
 
-SlotListing::SlotListing(Store& store, SlotId slot, Filter filter)
+SlotListing::SlotListing(Store& store, SlotId slot, Filter filter, Among among)
     : cursor_(store), filter_(std::move(filter)) {
-    if (!filter_) keys_.reserve(count_keys(store, slot));
+    if (!filter_ && among == Among::all) keys_.reserve(count_keys(store, slot));
     const auto visit = [this](const WalkedKey& key) { add(key); };
     // Noting a table copies the list of its superseded keys, which covers the whole shard.
-    if (may_have_table_keys(store, slot))
+    if (among == Among::outside_table)
+        cursor_.walk_index(slot, visit, among);
+    else if (may_have_table_keys(store, slot))
         cursor_.note_slots(slot, slot + 1u, visit);
     else
         cursor_.walk_index(slot, visit);

@@ -28,10 +28,11 @@ class SlotListing {
     using Filter = std::function<bool(std::string_view key, uint64_t digest)>;
 
     /// An upper bound on the slot's keys. The shard must be locked, as for the next two.
-    static size_t count_keys(Store& store, SlotId slot);
+    /// `among` is Among::all or Among::outside_table.
+    static size_t count_keys(Store& store, SlotId slot, Among among = Among::all);
     /// True if read() won't need the disk. It walks the slot's index.
-    static bool is_in_memory(Store& store, SlotId slot);
-    SlotListing(Store& store, SlotId slot, Filter filter = nullptr);
+    static bool is_in_memory(Store& store, SlotId slot, Among among = Among::all);
+    SlotListing(Store& store, SlotId slot, Filter filter = nullptr, Among among = Among::all);
 
     /// Call it once. It needs no lock, and blocks on the disk. After an error, only a new listing helps.
     /// Corruption is no error: see damage().

@@ -17,7 +17,8 @@ constexpr int64_t kBytesPerListedKey = 100;
 struct SlotListings::Taken {
     enum class State : uint8_t { reading, complete, failed };
 
-    Taken(Store& store, SlotId of, uint64_t hash) : listing(store, of), slot(of), tree_hash(hash) {}
+    Taken(Store& store, SlotId of, Among among, uint64_t hash)
+        : listing(store, of, nullptr, among), slot(of), tree_hash(hash) {}
     void read() { state.store(listing.read() ? State::complete : State::failed); }
     bool is_reading() const { return state.load() == State::reading; }
 
@@ -36,19 +37,24 @@ const SlotListing* SlotListings::find(SlotId slot, Sizes begins) {
         Kept& kept = found->second;
         if (kept.taken->is_reading()) return nullptr;
         kept.used_ms = now_ms_;
-        if (!kept.is_outdated && kept.taken->state.load() == Taken::State::complete)
+        if (!kept.is_outdated && kept.taken->state.load() == Taken::State::complete) {
+            kept.last_use = ++uses_;
             return &kept.taken->listing;
+        }
+        if (has_failed(slot) && kept.taken_ms == now_ms_)
+            return nullptr;  // a failing disk is asked once a tick
         drop(slot);
     }
     if (in_memory_ != nullptr && in_memory_->slot == slot) return &in_memory_->listing;
     std::unique_lock lock(store_.shard_lock(shard_of(slot)), std::try_to_lock);
     if (!lock) return nullptr;
-    if (const size_t keys = SlotListing::count_keys(store_, slot);
-        keys >= kLargeSlotKeys || !SlotListing::is_in_memory(store_, slot)) {
+    if (const size_t keys = SlotListing::count_keys(store_, slot, among_);
+        keys >= kLargeSlotKeys || !SlotListing::is_in_memory(store_, slot, among_)) {
+        if (keys < kLargeSlotKeys && !has_room(keys)) drop_used();
         begin(slot, keys, begins);
         return nullptr;
     }
-    in_memory_ = std::make_shared<Taken>(store_, slot, hash_in_all_trees(slot));
+    in_memory_ = std::make_shared<Taken>(store_, slot, among_, cluster_.slot_hash_of_all_keys(slot));
     lock.unlock();
     in_memory_->read();
     return &in_memory_->listing;
@@ -58,8 +64,8 @@ void SlotListings::prepare(SlotId slot, Sizes begins) {
     if (kept_.contains(slot) || (begins == Sizes::small && !has_room(0))) return;
     const std::unique_lock lock(store_.shard_lock(shard_of(slot)), std::try_to_lock);
     if (!lock) return;
-    const size_t keys = SlotListing::count_keys(store_, slot);
-    if (keys >= kLargeSlotKeys || !SlotListing::is_in_memory(store_, slot)) begin(slot, keys, begins);
+    const size_t keys = SlotListing::count_keys(store_, slot, among_);
+    if (keys >= kLargeSlotKeys || !SlotListing::is_in_memory(store_, slot, among_)) begin(slot, keys, begins);
 }
 
 bool SlotListings::has_failed(SlotId slot) const {
@@ -84,7 +90,8 @@ void SlotListings::outdate(SlotId slot) {
 bool SlotListings::is_current(SlotId slot) const {
     const auto found = kept_.find(slot);
     const Taken* const taken = found == kept_.end() ? in_memory_.get() : found->second.taken.get();
-    return taken != nullptr && taken->slot == slot && taken->tree_hash == hash_in_all_trees(slot);
+    return taken != nullptr && taken->slot == slot &&
+           taken->tree_hash == cluster_.slot_hash_of_all_keys(slot);
 }
 
 bool SlotListings::is_reading(ShardId shard) const {
@@ -93,10 +100,14 @@ bool SlotListings::is_reading(ShardId shard) const {
     return std::any_of(first, end, [](const auto& each) { return each.second.taken->is_reading(); });
 }
 
-uint64_t SlotListings::hash_in_all_trees(SlotId slot) const {
-    uint64_t hash = cluster_.forest.slot_hash(slot);
-    for (const auto& kind : cluster_.placement.kinds()) hash ^= kind->forest.slot_hash(slot);
-    return hash;
+/// Drops the older half of the small listings that have been used.
+void SlotListings::drop_used() {
+    std::vector<std::pair<uint64_t, SlotId>> used;
+    for (const auto& [slot, kept] : kept_)
+        if (kept.last_use != 0 && kept.keys < kLargeSlotKeys) used.emplace_back(kept.last_use, slot);
+    std::ranges::sort(used);
+    used.resize((used.size() + 1) / 2);
+    for (const auto& [use, slot] : used) drop(slot);
 }
 
 bool SlotListings::has_room(size_t keys) const {
@@ -108,7 +119,7 @@ bool SlotListings::has_room(size_t keys) const {
 void SlotListings::begin(SlotId slot, size_t keys, Sizes sizes) {
     if (!has_room(keys) || (keys >= kLargeSlotKeys && sizes == Sizes::small)) return;
     in_memory_ = nullptr;
-    const auto taken = std::make_shared<Taken>(store_, slot, hash_in_all_trees(slot));
+    const auto taken = std::make_shared<Taken>(store_, slot, among_, cluster_.slot_hash_of_all_keys(slot));
     const bool is_new = kept_.try_emplace(slot, Kept{taken, keys, now_ms_, now_ms_}).second;
     TORC_CHECK(is_new);
     count(keys, +1);

@@ -5,8 +5,8 @@
 //   small                  with others, one task at a time  within set_bound()
 //   large                  by a task of its own             four slots, or 131,072 keys if that is more
 //
-// Kept listings count as the store's memory, at about 100 bytes a key. At a bound, a new listing waits until
-// an old one is idle.
+// Kept listings count as the store's memory, at about 100 bytes a key. At the bound, a small listing takes
+// the place of those that have been used. Otherwise a new listing waits until an old one is idle.
 //
 // Thread rule: its worker's thread, with no shard lock held unless a function says otherwise.
 #pragma once
@@ -29,8 +29,9 @@ class SlotListings {
     /// The slots for which a call may begin a new listing.
     enum class Sizes : uint8_t { small, all };
 
-    SlotListings(WorkerHost& host, Store& store, const ClusterCore& cluster)
-        : host_(host), store_(store), cluster_(cluster) {}
+    /// `among` is Among::all or Among::outside_table.
+    SlotListings(WorkerHost& host, Store& store, const ClusterCore& cluster, Among among = Among::all)
+        : host_(host), store_(store), cluster_(cluster), among_(among) {}
     ~SlotListings();
     SlotListings(const SlotListings&) = delete;
     SlotListings& operator=(const SlotListings&) = delete;
@@ -63,10 +64,11 @@ class SlotListings {
         size_t keys = 0;  // an estimate
         int64_t taken_ms = 0, used_ms = 0;
         bool is_outdated = false;
+        uint64_t last_use = 0;  // of `uses_`; 0: find() hasn't returned it yet
     };
     using Batch = std::vector<std::shared_ptr<Taken>>;
 
-    uint64_t hash_in_all_trees(SlotId slot) const;
+    void drop_used();
     bool has_room(size_t keys) const;
     /// Begins a listing of that many keys if there is room. The shard is locked.
     void begin(SlotId slot, size_t keys, Sizes sizes);
@@ -76,6 +78,8 @@ class SlotListings {
     WorkerHost& host_;
     Store& store_;
     const ClusterCore& cluster_;
+    const Among among_;
+    uint64_t uses_ = 0;
     size_t bound_ = 1 << 20;
     int64_t now_ms_ = 0;
     std::shared_ptr<Taken> in_memory_;  // never of a slot in `kept_`

@@ -63,7 +63,7 @@ Result<void> CopyComparison::take_leaves(ByteReader& from) {
         if (std::ranges::find(shards_, shard) == shards_.end()) return malformed_transfer_answer();
         const std::lock_guard lock(copy_.store.shard_lock(shard));
         for (unsigned i = 0; i < kSlotsPerShard; ++i) {
-            Slot slot{static_cast<SlotId>(shard * kSlotsPerShard + i)};
+            Slot slot{slot_in_shard(shard, i)};
             const auto leaves = copy_.cluster.forest.leaves(slot.slot);
             for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
                 if (from.fixed<uint64_t>() != leaves[leaf]) slot.leaves |= static_cast<LeafMask>(1u << leaf);

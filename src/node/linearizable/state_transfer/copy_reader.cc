@@ -5,6 +5,7 @@
 
 #include "bus/bus_message.h"
 #include "cluster/wire/cell_name.h"
+#include "engine/table/table.h"
 #include "keyspace/cells/collection_fetch.h"
 #include "keyspace/cells/whole_cells.h"
 #include "keyspace/keyspace.h"
@@ -118,6 +119,7 @@ Result<bool> CopyReader::compare_range(const Range& range, KeysAnswer& answer) {
     const auto first_from = [this](std::string_view name) {
         return std::ranges::lower_bound(listing_->keys, name, std::less<>(), &SlotKey::name);
     };
+    KeptBlocks blocks;
     auto mine = first_from(range.from);
     const auto mine_end = range.to.empty() ? listing_->keys.end() : std::max(mine, first_from(range.to));
     for (auto theirs = range.theirs.begin(); mine != mine_end || theirs != range.theirs.end();) {
@@ -131,7 +133,7 @@ Result<bool> CopyReader::compare_range(const Range& range, KeysAnswer& answer) {
         if (!is_mine) {
             append_patched_change(answer.changes, name, {});
         } else if (!is_theirs || theirs->digest != mine->digest || mine->digest == SlotKey::kDamaged) {
-            auto is_appended = append_key(answer.changes, name);
+            auto is_appended = append_key(answer.changes, name, &blocks);
             if (!is_appended) return is_appended;
             if (!*is_appended) append_text(answer.large, name);
         }
@@ -142,11 +144,11 @@ Result<bool> CopyReader::compare_range(const Range& range, KeysAnswer& answer) {
     return true;
 }
 
-Result<bool> CopyReader::append_key(std::string& changes, std::string_view name) {
+Result<bool> CopyReader::append_key(std::string& changes, std::string_view name, KeptBlocks* kept) {
     last_key_ = name;
     const KeyRef key = make_key_ref(name, copy_.store.hash_seed());
     std::unique_lock lock(copy_.store.shard_lock(key.shard()));
-    const std::optional<std::string> cell = copy_of_value(copy_.store, 0, key);
+    const std::optional<std::string> cell = copy_of_value(copy_.store, 0, key, kept);
     lock.unlock();
     if (cell && !is_paged_cell(*cell)) {
         append_change(changes, name, *cell);

@@ -60,7 +60,7 @@ class CopyReader {
     /// Returns false if the answer became full before the range's end.
     Result<bool> compare_range(const Range& range, KeysAnswer& answer);
     /// Appends the key's cell or its absence. Returns false instead for a collection that needs its pages.
-    Result<bool> append_key(std::string& changes, std::string_view name);
+    Result<bool> append_key(std::string& changes, std::string_view name, KeptBlocks* kept = nullptr);
 
     const GroupCopy copy_;
     std::optional<Listing> listing_;

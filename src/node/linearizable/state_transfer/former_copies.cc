@@ -1,10 +1,14 @@
 #include "node/linearizable/state_transfer/former_copies.h"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "bus/bus_message.h"
+#include "engine/table/table.h"
 #include "keyspace/entries/entry_applier.h"
+#include "keyspace/keyspace.h"
+#include "keyspace/load_in_place.h"
 
 namespace torc {
 namespace {
@@ -15,12 +19,17 @@ constexpr size_t kDeletionBytesPerFrame = size_t{16} << 10;
 bool delete_linearizable_keys(const GroupCopy& copy, ShardId shard, int64_t now_ms) {
     EntryApplier applier(copy.store, copy.cluster);
     for (unsigned i = 0; i < kSlotsPerShard; ++i) {
-        const auto keys = list_slot_keys(copy, static_cast<SlotId>(shard * kSlotsPerShard + i), kAllLeaves);
+        const auto keys = list_slot_keys(copy, slot_in_shard(shard, i), kAllLeaves);
         if (!keys) return false;
+        KeptBlocks blocks;
         for (auto key = keys->begin(); key != keys->end();) {
             std::string changes;
-            for (; key != keys->end() && changes.size() < kDeletionBytesPerFrame; ++key)
+            for (; key != keys->end() && changes.size() < kDeletionBytesPerFrame; ++key) {
                 append_patched_change(changes, key->name, {});
+                // The applier would read a block for each key.
+                const std::lock_guard lock(copy.store.shard_lock(shard));
+                (void)load_in_place(copy.store, 0, make_key_ref(key->name, copy.store.hash_seed()), &blocks);
+            }
             if (copy.cluster.topology()->ring->epoch() != copy.ring->epoch()) return false;
             if (applier.apply(changes, std::nullopt, {.may_block = true}, now_ms).status !=
                 EntryApplier::Status::done)

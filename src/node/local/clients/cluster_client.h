@@ -122,6 +122,7 @@ struct RequestOptions {
     bool scripts_cross_slots = false;  // a leader has taken back this script, or one before it
     bool relayed = false;     // a forward that mustn't go on to a third node
     int64_t deadline_ms = 0;  // deadline time; what hasn't begun by then isn't run. 0: none
+    int64_t arrived_ms = 0;   // monotonic time at which a forward was read
     ForwardSource source = {};
     CommandSender sender = {};
     std::shared_ptr<const ShardSet> walked_shards = nullptr;  // from the prefix kForShards

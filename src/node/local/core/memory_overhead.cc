@@ -5,6 +5,16 @@
 #include "engine/store.h"
 
 namespace torc {
+namespace {
+
+/// A rise of megabytes is counted in parts, or it would evict thousands of keys in one loop iteration.
+uint64_t step_towards(uint64_t counted_bytes, uint64_t measured_bytes) {
+    constexpr uint64_t kMinStepBytes = 256 << 10, kParts = 16;
+    if (measured_bytes <= counted_bytes + kMinStepBytes) return measured_bytes;
+    return counted_bytes + std::max(kMinStepBytes, (measured_bytes - counted_bytes) / kParts);
+}
+
+}  // namespace
 
 void MemoryOverhead::sample(Store& store, uint64_t exempt_bytes) {
     if (!allocator_use_) return;
@@ -18,7 +28,7 @@ void MemoryOverhead::sample(Store& store, uint64_t exempt_bytes) {
     const uint64_t now = allocated > uncounted ? allocated - uncounted : 0;
     // The samples begin as zeros: a start seals and compacts at once, so the first count is no measure.
     samples_[count_++ % samples_.size()] = now;
-    const uint64_t other = *std::ranges::min_element(samples_);
+    const uint64_t other = step_towards(store.other_bytes(), *std::ranges::min_element(samples_));
     // A flushed database that is still being freed must not cause evictions of newer keys.
     store.set_other_bytes(store.has_freed_all() ? other : std::min(other, store.other_bytes()));
 }

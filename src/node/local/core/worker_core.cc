@@ -20,6 +20,10 @@ constexpr unsigned kEvictBudget = 64;             // keys per attempt
 constexpr unsigned kEvictAttempts = 16;           // attempts before a command goes on all the same
 constexpr unsigned kEvictInVain = 2;              // consecutive attempts that may free nothing
 constexpr unsigned kEvictAttemptsFarAbove = 128;  // while commands with many keys outrun eviction
+// On a cluster every replica repeats a deletion. So a small excess, as when the measured overhead has risen,
+// is spread over many commands.
+constexpr unsigned kEvictBudgetNearLimit = 16;
+constexpr int64_t kNearLimitShare = 32;
 
 /// A replica of another server evicts no keys, whatever `maxmemory-policy` says. It moves values to disk
 /// instead.
@@ -83,11 +87,14 @@ bool WorkerCore::make_room() {
     if (node.follow.epoch() != 0) choice = &keeps_keys;
     unsigned in_vain = 0;
     const int64_t limit = node.config.live.maxmemory_bytes.load();
-    const unsigned attempts = bytes_to_stay() - limit > limit / 16 ? kEvictAttemptsFarAbove : kEvictAttempts;
+    const int64_t excess = bytes_to_stay() - limit;
+    const bool is_spread = coordinator != nullptr && node.evicts() && excess < limit / kNearLimitShare;
+    const unsigned attempts = is_spread ? 1 : excess > limit / 16 ? kEvictAttemptsFarAbove : kEvictAttempts;
+    const unsigned budget = is_spread ? kEvictBudgetNearLimit : kEvictBudget;
     for (unsigned attempt = 0; attempt < attempts && in_vain < kEvictInVain && is_above_maxmemory();
          ++attempt) {
         const int64_t before = bytes_to_stay();
-        const bool helped = node.store->evict_step(batch, now_ms, kEvictBudget, on_evicted, choice);
+        const bool helped = node.store->evict_step(batch, now_ms, budget, on_evicted, choice);
         for (const auto& [db, key] : std::exchange(evicted, {}))
             node.notifier.publish(KeyChange::What::evicted, db, key);
         if (!helped || node.store->eviction_rests(now_ms)) return helped;

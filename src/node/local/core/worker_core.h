@@ -106,6 +106,7 @@ struct WorkerCore : ClientThread {
     struct Traffic {
         std::atomic<uint64_t> commands{0}, input_bytes{0}, output_bytes{0}, reads{0}, writes{0};
     } traffic;
+    std::atomic<uint64_t> longest_turn_ns{0};  // any thread may reset it
 
     ActiveExpiry expiry{*this};
 

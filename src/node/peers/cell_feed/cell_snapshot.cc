@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <mutex>
-
 #include "cluster/wire/cell_name.h"
 #include "cluster/wire/slots.h"
 #include "engine/key_cursor.h"
@@ -28,14 +26,10 @@ Result<bool> CellSnapshot::step() {
 }
 
 std::vector<CellSnapshot::Found> CellSnapshot::read_bucket() {
-    std::unique_lock lock(store_.shard_lock(shard()));
-    if (store_.scan_would_block(0, cursor_)) {
-        lock.unlock();  // commands shouldn't wait for this read
-        store_.read_ahead_of_scan(0, cursor_);
-        lock.lock();
-    }
+    const KeyCursor keys(store_);
+    const auto lock = keys.lock_bucket(cursor_);
     std::vector<Found> found;
-    const auto next = KeyCursor(store_).walk_bucket(cursor_, [&](const WalkedKey& key) {
+    const auto next = keys.walk_bucket(cursor_, [&](const WalkedKey& key) {
         key.is_sound() ? collect(key.key, key.value, found) : note_damage(key.key);
     });
     if (next)

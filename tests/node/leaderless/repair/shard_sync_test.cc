@@ -11,6 +11,7 @@
 #include "tests/keyspace/walks/failed_reads.h"
 #include "tests/node/cell_recount.h"
 #include "tests/node/cluster_fixture.h"
+#include "tests/repl/fake_exchange_copy.h"
 
 namespace torc {
 namespace {
@@ -80,6 +81,8 @@ class Sync : public ClusterFixture {
                                                                                     : 0);
             }
             answer(id, ReadReply{read->op, BusStatus::done, combined_digest(digests), {}});
+        } else if (sent.kind == BusKind::sync) {
+            ack(id, sent.op(), BusStatus::done);
         } else if (sent.kind == BusKind::merge) {
             const auto merge = decode_merge(sent.body);
             std::string_view rest = merge->changes;
@@ -546,6 +549,29 @@ TEST_F(Sync, WhileTheLogFailsWhatIsForeignIsNotOfferedWithoutPause) {
     node->sync_step();
     run_ms(1000);
     EXPECT_TRUE(recount(*node->core().store).entries.empty());
+}
+
+TEST_F(Sync, AnOwnerThatRestartsDuringAHandoffGetsTheKeysAgain) {
+    start_cluster({kB, kC, kD});
+    ring = *finish_move(*begin_leave(ring, self));
+    publish();
+    constexpr size_t kKeys = 300;
+    for (size_t i = 0; i < kKeys; ++i) {
+        const std::string key = "{t}" + std::to_string(i), cell = cell_of("v", 99, stamp_now());
+        feed(*link_of(kB, false), frame_of(MergeMessage{9, MergeReason::stand_in, change_of(key, cell)}));
+        for (const NodeId owner : {kB, kC, kD}) copies_[owner].merge(key, cell);
+    }
+    pass_ms(100);
+    const std::vector<Sent> unanswered = sent_to(kD, BusKind::exchange);
+    ASSERT_EQ(unanswered.size(), 1u);
+    serve();
+    copies_.erase(kB);
+    link(kB);
+    serve_one(kD, unanswered[0]);
+    const auto left = [&] { return recount(*node->core().store).entries.size(); };
+    for (int i = 0; i < 100 && left() > 0; ++i) run_ms(100);
+    EXPECT_EQ(left(), 0u);
+    EXPECT_EQ(copies_[kB].cells.size(), kKeys);
 }
 
 TEST_F(Sync, WhatOwnersDontTakeStaysAndHoldsNothingElseUp) {

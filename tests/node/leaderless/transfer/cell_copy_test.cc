@@ -222,7 +222,11 @@ TEST_F(Copies, AReadThatFailsIsTriedAgainAndIsNotTakenForNothing) {
         run_blocking(0);
     }
     disk->clear_faults();
+    const uint64_t reads = disk->read_operations();
     EXPECT_FALSE(merge(cold_, theirs));
+    run_blocking(0);
+    EXPECT_EQ(disk->read_operations(), reads) << "a failing disk is asked once a tick";
+    copy_->age_cold(0);
     run_blocking(0);
     EXPECT_TRUE(merge(cold_, theirs));
     expect_recount(*node->core().store, core());

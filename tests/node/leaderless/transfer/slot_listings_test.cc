@@ -10,58 +10,24 @@
 #include "keyspace/cells/shard_tally.h"
 #include "node/leaderless/repair/handoff_walk.h"
 #include "node/linearizable/state_transfer/slot_keys.h"
-#include "tests/keyspace/walks/failed_reads.h"
-#include "tests/node/cluster_fixture.h"
+#include "tests/node/leaderless/transfer/stored_cells_fixture.h"
 
 namespace torc {
 namespace {
 namespace slot_listings_test {
 
 using ::testing::ElementsAre;
-using Digests = std::map<std::string, uint64_t>;
 
-class Listings : public ClusterFixture {
+class Listings : public StoredCellsFixture {
   protected:
     void SetUp() override {
-        start_cluster({kB}, {}, 2);
+        StoredCellsFixture::SetUp();
         listings_ = std::make_unique<SlotListings>(*hosts[0], store(), core());
         tick(0);
     }
     void TearDown() override { listings_ = nullptr; }
-    Store& store() { return *node->core().store; }
     void tick(int64_t ms) { listings_->age(now_ms_ += ms); }
 
-    void write(const std::vector<std::string>& keys, const std::string& value = "v") {
-        const std::string cell = cell_of(value, 99, stamp_now(++writes_));
-        std::string changes;
-        for (const std::string& key : keys) changes += change_of(key, cell);
-        feed(*link_of(kB, false), frame_of(MergeMessage{0, MergeReason::repair, changes}));
-        for (const std::string& name : keys) {  // the cell may have been merged with an earlier one
-            const KeyRef key = make_key_ref(name, store().hash_seed());
-            const std::lock_guard lock(store().shard_lock(key.shard()));
-            const Record* const record = store().lookup(0, key).record;
-            ASSERT_NE(record, nullptr) << name;
-            written_[name] = CellView::of_valid(record->value()).digest();
-        }
-    }
-    void write_to_log(const std::vector<std::string>& keys, const std::string& value = "v") {
-        write(keys, value);
-        for (const std::string& key : keys) unload_to_log(store(), key);
-    }
-    static std::vector<std::string> numbered(const std::string& prefix, size_t count) {
-        std::vector<std::string> keys;
-        for (size_t i = 0; i < count; ++i) keys.push_back(prefix + std::to_string(i));
-        return keys;
-    }
-    /// Puts keys of the slot of {t} into each place where a key can be.
-    void fill() {
-        write_to_log({"{t}table", "{t}table and log", "{t}table and memory"});
-        write({"{t}merged from memory"});
-        ASSERT_TRUE(store().merge_all(true));
-        write_to_log({"{t}table and log", "{t}log"});
-        write_to_log({"{t}long"}, std::string(20'000, 'v'));  // takes a second read
-        write({"{t}table and memory", "{t}memory"});
-    }
     SlotListing note(SlotListing::Filter filter = nullptr) {
         const std::lock_guard lock(store().shard_lock(shard_of(slot_)));
         return {store(), slot_, std::move(filter)};
@@ -90,10 +56,8 @@ class Listings : public ClusterFixture {
         return tags;
     }
 
-    const SlotId slot_ = key_slot("{t}");
     std::unique_ptr<SlotListings> listings_;
-    Digests written_;
-    int64_t now_ms_ = 100'000, writes_ = 0;
+    int64_t now_ms_ = 100'000;
 };
 
 // ---- one listing
@@ -196,6 +160,7 @@ TEST_F(Listings, AreWholeOrMissingWhicheverReadFails) {
                 read.reset();
                 ASSERT_TRUE(digests || has_failed);
                 failures += digests ? 0 : 1;
+                tick(100);
                 EXPECT_EQ(digests ? digests : list(), written_);
                 EXPECT_EQ(core().forest.slot_hash(slot_), hash);
                 if (!has_failed) break;
@@ -300,18 +265,26 @@ TEST_F(Listings, OfSmallSlotsShareOneTaskAtATime) {
         EXPECT_NE(listings_->find(key_slot(key)), nullptr);
 }
 
-TEST_F(Listings, WaitAtTheBoundUntilOneIsIdle) {
+TEST_F(Listings, WaitAtTheBoundUntilOneHasBeenUsed) {
     write_to_log(numbered("{t}", 20));
     write_to_log({"{u}"});
     listings_->set_bound(1000);
-    ASSERT_NE(find_and_read(slot_), nullptr);
-    for (int i = 0; i < 10; ++i, tick(300)) {
-        EXPECT_EQ(find_and_read(key_slot("{u}")), nullptr);
-        EXPECT_NE(listings_->find(slot_), nullptr);
-    }
     listings_->prepare(slot_);
-    tick(300);
+    EXPECT_EQ(find_and_read(key_slot("{u}")), nullptr);
+    EXPECT_EQ(find_and_read(key_slot("{u}")), nullptr);
+    EXPECT_NE(listings_->find(slot_), nullptr);
     EXPECT_NE(find_and_read(key_slot("{u}")), nullptr);
+    EXPECT_EQ(listings_->find(slot_), nullptr);
+}
+
+TEST_F(Listings, OfKeysOutsideTablesLeaveTheTableUnread) {
+    fill();
+    listings_ = std::make_unique<SlotListings>(*hosts[0], store(), core(), Among::outside_table);
+    const SlotListing* const listing = find_and_read(slot_);
+    ASSERT_NE(listing, nullptr);
+    written_.erase("{t}table");
+    written_.erase("{t}merged from memory");
+    EXPECT_EQ(digests_in(*listing), written_);
 }
 
 TEST_F(Listings, OfALargeSlotAreTakenOnceAndCountAsMemoryUntilIdle) {

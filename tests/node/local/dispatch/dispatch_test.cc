@@ -225,6 +225,18 @@ TEST_F(Dispatch, WhatWasRefusedIsNotProcessed) {
         << "EXEC's two, too";
 }
 
+TEST_F(Dispatch, InfoShowsTheLongestTurnOfAnyThreadUntilItIsReset) {
+    start({}, 2);
+    Connection& c = connect();
+    workers[0]->note_turn(3'000'000);
+    workers[1]->note_turn(7'000'000);
+    workers[1]->note_turn(5'000'000);
+    EXPECT_TRUE(c("INFO stats").contains("eventloop_duration_max:7000\r\n"));
+    c("CONFIG RESETSTAT");
+    workers[0]->note_turn(2'000'000);
+    EXPECT_TRUE(c("INFO stats").contains("eventloop_duration_max:2000\r\n"));
+}
+
 TEST_F(Dispatch, ATransactionMayNotGrowWithoutBound) {
     start({"--client-query-buffer-limit", "1mb"});
     Connection& c = connect();

@@ -31,8 +31,10 @@ TEST_F(GatesTest, MemoryThatIsTakenForAMomentAfterTheStartRefusesNothing) {
     allocated = 20 << 20;
     workers[0]->on_timer();
     EXPECT_EQ(client("SET a 1"), "+OK\r\n");
-    for (int ticks = 0; ticks < 40; ++ticks) workers[0]->on_timer();
-    EXPECT_THAT(client("SET a 2"), StartsWith("-OOM")) << "what stays counts";
+    for (int ticks = 0; ticks < 34; ++ticks) workers[0]->on_timer();
+    EXPECT_EQ(client("SET a 2"), "+OK\r\n") << "a lasting rise is counted in parts";
+    for (int ticks = 0; ticks < 16; ++ticks) workers[0]->on_timer();
+    EXPECT_THAT(client("SET a 3"), StartsWith("-OOM")) << "what stays counts";
 }
 
 TEST_F(GatesTest, CommandsThatWaitAnswerAScriptAtOnce) {

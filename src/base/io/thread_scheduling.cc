@@ -1,0 +1,27 @@
+#include "base/io/thread_scheduling.h"
+
+#include <sched.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+
+namespace torc {
+
+void schedule_behind_clients(int min_niceness) {
+    struct SchedulingAttributes {  // struct sched_attr of sched_setattr(2), which glibc lacks before 2.41
+        uint32_t size = sizeof(SchedulingAttributes), policy = SCHED_BATCH;
+        uint64_t flags = 0;
+        int32_t nice = 0;
+        uint32_t priority = 0;
+        uint64_t slice_ns = 10'000'000;
+        uint64_t deadline_ns = 0, period_ns = 0;
+    } attributes;
+    if (::sched_getscheduler(0) != SCHED_OTHER) return;
+    attributes.nice = std::max(::getpriority(PRIO_PROCESS, 0), min_niceness);
+    (void)::syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
+
+}  // namespace torc
