@@ -1,6 +1,6 @@
-# The load generator of bench/compare and bench/cluster. The comparisons themselves are run by hand: a benchmark is
+# The load generator of the scripts in this folder. The comparisons themselves are run by hand: a benchmark is
 # never a test.
-add_executable(bench-load load.cc load_client.cc key_owners.cc)
+add_executable(bench-load load.cc load_client.cc command_pattern.cc open_loop.cc key_owners.cc)
 target_link_libraries(bench-load PRIVATE torc_cluster)
 
 find_package(benchmark QUIET)

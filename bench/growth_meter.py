@@ -42,7 +42,7 @@ class Refused(Exception):
 class Meter:
     """Sends commands to the first of `nodes`, and sums the costs over all of them."""
 
-    def __init__(self, nodes: list[Node], logged: Counter, replicated: Counter | None = None) -> None:
+    def __init__(self, nodes: list[Node], logged: Counter | None = None, replicated: Counter | None = None) -> None:
         self.clients = [node.client(PATIENCE_SECONDS) for node in nodes]
         self.clocks = [node.cpu_clock() for node in nodes]
         self.counters = (logged, replicated)

@@ -4,9 +4,17 @@
 //   bench-load run  --port P --keys N [--size B] [--connections C] [--depth D] --seconds S | --operations N
 //                   [--writes PERCENT] [--zipf THETA] [--rate OPS_PER_SECOND] [--owners FILE]
 //   bench-load fill|run ... --into HSET|SADD|RPUSH|ZADD --elements M
+//   bench-load pace --port P --keys N --rate OPS_PER_SECOND [--connections C] [--operations N]
+//   bench-load run|pace ... COMMAND...
 //
-// With --into each key is a collection, and every operation a write of one element: HSET and ZADD change one of M that
-// it has, SADD and RPUSH add one. fill gives each its M.
+// run waits for a connection's replies before it sends more on it. pace doesn't (open_loop.h), and goes on
+// until its standard input is closed. Its `late_us` is the longest that it was late itself.
+//
+// Each COMMAND is a pattern (command_pattern.h), and they take the place of GET and SET. <random> stays below
+// --keys.
+//
+// With --into each key is a collection, and every operation a write of one element: HSET and ZADD change one
+// of M that it has, SADD and RPUSH add one. fill gives each its M.
 //
 // With --owners the connections are spread over the nodes of a cluster, and each is asked its own keys
 // (key_owners.h) instead of all going through --port.
@@ -19,17 +27,19 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <exception>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
 
 #include "base/text/command_line.h"
+#include "command_pattern.h"
 #include "key_owners.h"
 #include "load_client.h"
+#include "open_loop.h"
 #include "zipfian.h"
 
 namespace {
@@ -37,7 +47,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 struct Load {
-    bool fill = false;
+    bool fill = false, pace = false;
     int port = 6379;
     uint64_t keys = 1'000'000;
     size_t size = 100;
@@ -47,6 +57,7 @@ struct Load {
     std::string owners;
     std::string into;       // the command that writes elements; empty: GET and SET
     uint64_t elements = 10;  // of each collection
+    std::vector<std::string> commands;
 };
 
 /// Reads the value as a double, so that counts can be written as 1e6.
@@ -60,9 +71,11 @@ torc::CommandLine::Setter number_into(Number& into) {
 
 Load parse(int argc, char** argv) {
     Load load;
-    if (argc < 2 || (std::strcmp(argv[1], "fill") != 0 && std::strcmp(argv[1], "run") != 0))
-        throw std::runtime_error("say fill or run; see the head of bench/load.cc");
-    load.fill = std::strcmp(argv[1], "fill") == 0;
+    const std::string verb = argc < 2 ? "" : argv[1];
+    load.fill = verb == "fill";
+    load.pace = verb == "pace";
+    if (!load.fill && !load.pace && verb != "run")
+        throw std::runtime_error("say fill, run or pace; see the head of bench/load.cc");
     if (load.fill) load.depth = 64;
     torc::CommandLine line("see the head of bench/load.cc");
     line.option("--port", number_into(load.port));
@@ -78,9 +91,13 @@ Load parse(int argc, char** argv) {
     line.option("--elements", number_into(load.elements));
     line.option("--into", load.into);
     line.option("--owners", load.owners);
-    if (const auto parsed = line.parse(std::vector<std::string>(argv + 2, argv + argc), 0); !parsed)
-        throw std::runtime_error(parsed.error().message);
-    if (!load.owners.empty() && (load.fill || load.zipf > 0))
+    const auto commands =
+        line.parse(std::vector<std::string>(argv + 2, argv + argc), load.fill ? 0 : SIZE_MAX);
+    if (!commands) throw std::runtime_error(commands.error().message);
+    load.commands = *commands;
+    if (load.keys == 0 || load.connections < 1 || (load.pace && load.rate <= 0))
+        throw std::runtime_error("--keys, --connections and the --rate of pace must be above 0");
+    if (!load.owners.empty() && (load.fill || load.pace || load.zipf > 0 || !load.commands.empty()))
         throw std::runtime_error("--owners goes with evenly spread keys of run only");
     if (!load.into.empty() && !bench::writes_elements(load.into))
         throw std::runtime_error("--into takes HSET, SADD, RPUSH or ZADD");
@@ -102,49 +119,80 @@ uint64_t scattered(uint64_t rank, uint64_t keys) {
 class Work {
   public:
     explicit Work(const Load& load)
-        : load_(load), zipf_(load.zipf > 0 ? load.keys : 1, load.zipf > 0 ? load.zipf : 0.5) {}
+        : load_(load), zipf_(load.zipf > 0 ? load.keys : 1, load.zipf > 0 ? load.zipf : 0.5) {
+        if (!load.commands.empty()) patterns_.emplace(load.commands, load.keys);
+    }
 
     /// Adds and sends one batch of keys of `owner`, or of all without one; false when there is nothing left
     /// to do.
     bool give(bench::LoadClient& client, const bench::Owner* owner, bench::Outcome& outcome) {
-        const uint64_t to_fill = load_.into.empty() ? load_.keys : load_.keys * load_.elements;
-        if (load_.fill ? next_ == to_fill : load_.operations > 0 && given_ >= load_.operations) return false;
-        for (int i = 0; i < load_.depth; ++i) {
-            if (load_.fill) {
-                if (next_ == to_fill) break;
-                if (load_.into.empty())
-                    client.add_set(next_++);
-                else
-                    client.add_element(load_.into, next_ / load_.elements, next_ % load_.elements), ++next_;
-                continue;
-            }
-            const uint64_t number = owner != nullptr ? owner->numbers[random_() % owner->numbers.size()]
-                                    : load_.zipf > 0 ? scattered(zipf_(random_), load_.keys)
-                                                     : random_() % load_.keys;
-            ++given_;
-            if (!load_.into.empty())
-                client.add_element(load_.into, number, bench::adds_elements(load_.into) ? ++fresh_ : random_() % load_.elements);
-            else if (static_cast<double>(random_() % 10000) < load_.writes * 100)
-                client.add_set(number);
-            else
-                client.add_get(number);
-        }
+        int added = 0;
+        while (added < load_.depth && add(client, owner)) ++added;
         client.send(outcome);
+        return added != 0;
+    }
+
+    /// Likewise for one operation, which it doesn't send.
+    bool add(bench::LoadClient& client, const bench::Owner* owner) {
+        if (load_.fill) return add_to_fill(client);
+        if (load_.operations > 0 && given_ == load_.operations) return false;
+        ++given_;
+        if (patterns_) {
+            client.add_command(patterns_->next());
+            return true;
+        }
+        const uint64_t number = owner != nullptr ? owner->numbers[random_() % owner->numbers.size()]
+                                : load_.zipf > 0 ? scattered(zipf_(random_), load_.keys)
+                                                 : random_() % load_.keys;
+        if (!load_.into.empty())
+            client.add_element(load_.into, number,
+                               bench::adds_elements(load_.into) ? ++fresh_ : random_() % load_.elements);
+        else if (static_cast<double>(random_() % 10000) < load_.writes * 100)
+            client.add_set(number);
+        else
+            client.add_get(number);
         return true;
     }
 
   private:
+    bool add_to_fill(bench::LoadClient& client) {
+        if (given_ == (load_.into.empty() ? load_.keys : load_.keys * load_.elements)) return false;
+        if (load_.into.empty())
+            client.add_set(given_);
+        else
+            client.add_element(load_.into, given_ / load_.elements, given_ % load_.elements);
+        ++given_;
+        return true;
+    }
+
     const Load& load_;
     bench::Zipfian zipf_;
     std::mt19937_64 random_{42};
     uint64_t fresh_ = uint64_t{std::random_device{}()} << 16;  // elements that an earlier run hasn't added
-    uint64_t next_ = 0, given_ = 0;
+    uint64_t given_ = 0;
+    std::optional<bench::CommandPatterns> patterns_;
 };
 
 double percentile(std::vector<uint32_t>& sorted, double share) {
     if (sorted.empty()) return 0;
     return sorted[std::min(sorted.size() - 1,
                            static_cast<size_t>(share * static_cast<double>(sorted.size())))];
+}
+
+/// `took` is in seconds. Returns the exit code.
+int report(bench::Outcome& outcome, double took) {
+    auto& times = outcome.batch_us;
+    std::ranges::sort(times);
+    std::printf(
+        "operations=%llu errors=%llu missing=%llu wrong=%llu seconds=%.2f rps=%.0f p50_us=%.0f p99_us=%.0f "
+        "p999_us=%.0f "
+        "max_us=%.0f\n",
+        static_cast<unsigned long long>(outcome.operations), static_cast<unsigned long long>(outcome.errors),
+        static_cast<unsigned long long>(outcome.missing), static_cast<unsigned long long>(outcome.wrong),
+        took, static_cast<double>(outcome.operations) / took, percentile(times, 0.5), percentile(times, 0.99),
+        percentile(times, 0.999), times.empty() ? 0.0 : static_cast<double>(times.back()));
+    if (outcome.errors > 0) std::fprintf(stderr, "first error: %s\n", outcome.first_error.c_str());
+    return outcome.errors + outcome.missing + outcome.wrong == 0 ? 0 : 1;
 }
 
 int run(const Load& load) {
@@ -185,26 +233,28 @@ int run(const Load& load) {
         for (size_t i = 0; i < clients.size(); ++i)
             if (polled[i].revents != 0) clients[i]->receive(outcome);
     }
-    const double took = elapsed();
-    auto& times = outcome.batch_us;
-    std::ranges::sort(times);
-    std::printf(
-        "operations=%llu errors=%llu missing=%llu wrong=%llu seconds=%.2f rps=%.0f p50_us=%.0f p99_us=%.0f "
-        "p999_us=%.0f "
-        "max_us=%.0f\n",
-        static_cast<unsigned long long>(outcome.operations), static_cast<unsigned long long>(outcome.errors),
-        static_cast<unsigned long long>(outcome.missing), static_cast<unsigned long long>(outcome.wrong),
-        took, static_cast<double>(outcome.operations) / took, percentile(times, 0.5), percentile(times, 0.99),
-        percentile(times, 0.999), times.empty() ? 0.0 : static_cast<double>(times.back()));
-    if (outcome.errors > 0) std::fprintf(stderr, "first error: %s\n", outcome.first_error.c_str());
-    return outcome.errors + outcome.missing + outcome.wrong == 0 ? 0 : 1;
+    return report(outcome, elapsed());
+}
+
+int pace(const Load& load) {
+    Work work(load);
+    bench::Outcome outcome;
+    outcome.batch_us.reserve(1 << 24);  // growing would delay commands
+    std::vector<std::unique_ptr<bench::LoadClient>> clients(static_cast<size_t>(load.connections));
+    for (auto& client : clients) client = std::make_unique<bench::LoadClient>(load.port, load.size);
+    const auto start = Clock::now();
+    const auto late = bench::run_open_loop(
+        clients, load.rate, [&](bench::LoadClient& client) { return work.add(client, nullptr); }, outcome);
+    std::printf("late_us=%.0f ", std::chrono::duration<double, std::micro>(late).count());
+    return report(outcome, std::chrono::duration<double>(Clock::now() - start).count());
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
     try {
-        return run(parse(argc, argv));
+        const Load load = parse(argc, argv);
+        return load.pace ? pace(load) : run(load);
     } catch (const std::exception& failure) {
         std::fprintf(stderr, "bench-load: %s\n", failure.what());
         return 2;

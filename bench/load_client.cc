@@ -70,25 +70,32 @@ void LoadClient::add_set(uint64_t number) {
     awaited_.push_back({false, number});
 }
 
+void LoadClient::add_word(std::string_view word) {
+    output_ += "$" + std::to_string(word.size()) + "\r\n";
+    output_ += word;
+    output_ += "\r\n";
+}
+
+void LoadClient::add_command(std::span<const std::string> words) {
+    output_ += "*" + std::to_string(words.size()) + "\r\n";
+    for (const std::string& word : words) add_word(word);
+    awaited_.push_back({false, 0});
+}
+
 void LoadClient::add_element(std::string_view command, uint64_t number, uint64_t element) {
-    const auto add = [this](std::string_view word) {
-        output_ += "$" + std::to_string(word.size()) + "\r\n";
-        output_ += word;
-        output_ += "\r\n";
-    };
     const bool has_name = command != "RPUSH", has_score = command == "ZADD", has_value = command == "HSET" || !has_name;
     output_ += "*" + std::to_string(2 + has_name + has_score + (has_value ? 1 : 0)) + "\r\n";
-    add(command);
-    add(key_of(number));
+    add_word(command);
+    add_word(key_of(number));
     ++written_;
-    if (has_score) add(std::to_string(written_));
-    if (has_name) add("element:" + std::to_string(element));
-    if (has_value) add(value_of(written_, value_size_));
+    if (has_score) add_word(std::to_string(written_));
+    if (has_name) add_word("element:" + std::to_string(element));
+    if (has_value) add_word(value_of(written_, value_size_));
     awaited_.push_back({false, number});
 }
 
-void LoadClient::send(Outcome& outcome) {
-    sent_at_ = std::chrono::steady_clock::now();
+void LoadClient::send_due(std::chrono::steady_clock::time_point due, Outcome& outcome) {
+    if (!output_.empty()) awaited_.back().due = due;
     for (std::string_view rest = output_; !rest.empty();) {
         const ssize_t size = ::send(socket_, rest.data(), rest.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
         if (size > 0) {
@@ -112,10 +119,6 @@ void LoadClient::receive(Outcome& outcome) {
     }
     input_.erase(0, taken_);
     taken_ = 0;
-    if (!awaited_.empty()) return;
-    const auto took = std::chrono::steady_clock::now() - sent_at_;
-    outcome.batch_us.push_back(
-        static_cast<uint32_t>(std::chrono::duration_cast<std::chrono::microseconds>(took).count()));
 }
 
 bool LoadClient::take_reply(Outcome& outcome) {
@@ -125,6 +128,7 @@ bool LoadClient::take_reply(Outcome& outcome) {
     std::string_view body = std::string_view(input_).substr(taken_ + 1, end - taken_ - 1);
     size_t next = end + 2;
     bool null = false;
+    if (type == '*') throw std::runtime_error("a reply is an array");
     if (type == '$') {
         long long size = 0;
         std::from_chars(body.data(), body.data() + body.size(), size);
@@ -137,6 +141,11 @@ bool LoadClient::take_reply(Outcome& outcome) {
         }
     }
     check(awaited_.front(), type, null, body, outcome);
+    if (const auto due = awaited_.front().due) {
+        const auto took = std::chrono::steady_clock::now() - *due;
+        outcome.batch_us.push_back(
+            static_cast<uint32_t>(std::chrono::duration_cast<std::chrono::microseconds>(took).count()));
+    }
     awaited_.pop_front();
     taken_ = next;
     return true;

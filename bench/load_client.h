@@ -5,6 +5,8 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,7 +16,7 @@ namespace bench {
 struct Outcome {
     uint64_t operations = 0, errors = 0, missing = 0, wrong = 0;
     std::string first_error;
-    std::vector<uint32_t> batch_us;
+    std::vector<uint32_t> batch_us;  // the latencies
 };
 
 /// 16 bytes: "key:" and twelve digits.
@@ -41,8 +43,12 @@ class LoadClient {
     void add_set(uint64_t number);
     /// Writes an element of the collection with that number. Any reply but an error will do.
     void add_element(std::string_view command, uint64_t number, uint64_t element);
+    /// Any reply but an error will do. It must not be an array.
+    void add_command(std::span<const std::string> words);
     /// Sends what was added, as one batch.
-    void send(Outcome& outcome);
+    void send(Outcome& outcome) { send_due(std::chrono::steady_clock::now(), outcome); }
+    /// Likewise, but the batch's latency counts from `due`. Earlier batches may still be unanswered.
+    void send_due(std::chrono::steady_clock::time_point due, Outcome& outcome);
     /// Reads what is there and checks it.
     void receive(Outcome& outcome);
 
@@ -50,8 +56,10 @@ class LoadClient {
     struct Awaited {
         bool get;
         uint64_t number;
+        std::optional<std::chrono::steady_clock::time_point> due = {};  // of the batch that it ends
     };
 
+    void add_word(std::string_view word);
     bool take_reply(Outcome& outcome);
     void check(const Awaited& awaited, char type, bool null, std::string_view body, Outcome& outcome) const;
 
@@ -61,7 +69,6 @@ class LoadClient {
     std::string output_, input_;
     size_t taken_ = 0;  // bytes of input_ already judged
     std::deque<Awaited> awaited_;
-    std::chrono::steady_clock::time_point sent_at_;
 };
 
 }  // namespace bench

@@ -1,25 +1,45 @@
 """A cluster of Torc nodes under measurement: started by the integration tests' harness, loaded by bench-load."""
 
+import argparse
 import contextlib
 import os
 import re
 import subprocess
 import sys
+from collections.abc import Sequence
 
 from servers import pinned
 from harness.cluster import Cluster
 from harness.node import Workplace
 
 
-def load(options, port, verb, on_one_processor=False, **values):
+def loader_beside(server: str) -> str:
+    return os.path.join(os.path.dirname(server), "bench-load")
+
+
+def load_words(options: argparse.Namespace, port: int, verb: str, **values: object) -> list[str]:
+    """The command line of bench-load."""
+    named = {"port": port, **values}
+    return [options.loader, verb, *(word for name, value in named.items() for word in (f"--{name}", str(value)))]
+
+
+def figures_of(output: str) -> dict[str, float]:
+    return {name: float(value) for name, value in re.findall(r"(\w+)=([\d.]+)", output)}
+
+
+def load(options: argparse.Namespace, port: int, verb: str, on_one_processor: bool = False,
+         commands: Sequence[str] = (), **values: object) -> dict[str, float]:
     """Runs bench-load and returns its figures. A benchmark with errors or wrong answers measures nothing: it ends."""
-    words = [options.loader, verb, "--port", str(port)]
-    for name, value in values.items():
-        words += [f"--{name}", str(value)]
+    words = [*load_words(options, port, verb, **values), *commands]
     result = subprocess.run(pinned(words) if on_one_processor else words, capture_output=True, text=True, check=False)
     if result.returncode != 0:
         sys.exit(f"{' '.join(words)}: {result.stdout.strip()} {result.stderr.strip()}")
-    return {name: float(value) for name, value in re.findall(r"(\w+)=([\d.]+)", result.stdout)}
+    return figures_of(result.stdout)
+
+
+def send_commands(options: argparse.Namespace, port: int, count: int, pattern: str, keys: int) -> None:
+    """Sends them in deep pipelines. command_pattern.h describes `pattern`, whose <random> stays below `keys`."""
+    load(options, port, "run", commands=[pattern], operations=count, keys=keys, connections=2, depth=256)
 
 
 class MeasuredCluster(Cluster):

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests"))
 from harness.cluster import Cluster  # noqa: E402 (found by the line above)
 from harness.node import Node, Workplace  # noqa: E402
+from harness.wait import wait_for  # noqa: E402
 
 
 def pinned(words):
@@ -34,6 +35,17 @@ def running(name: str, program: str, arguments: Sequence[object]) -> Iterator[No
             yield server
         finally:
             server.kill()
+
+
+@contextlib.contextmanager
+def primary_and_replicas(program: str, count: int, directives: Sequence[str]) -> Iterator[list[Node]]:
+    with contextlib.ExitStack() as stack:
+        primary = stack.enter_context(running("primary", program, [*directives, "--repl-diskless-sync-delay", "0"]))
+        follow = ["--replicaof", "127.0.0.1", primary.port]
+        replicas = [stack.enter_context(running("replica", program, [*directives, *follow])) for _ in range(count - 1)]
+        wait_for("the replicas are in sync",
+                 lambda: all(replica.info("replication")["master_link_status"] == "up" for replica in replicas))
+        yield [primary, *replicas]
 
 
 @contextlib.contextmanager

@@ -329,12 +329,14 @@ torc_test(NAME process.production_page LABELS process TIMEOUT 300 COMMAND ${pyth
 # ---- bench: smoke tests of the benchmarks
 # The benchmark of a cluster, as small as it gets, so that it still runs on the day it is needed. No figure is judged.
 set(bench_cluster ${python} ${CMAKE_SOURCE_DIR}/bench/cluster --smoke --torc ${server} --loader $<TARGET_FILE:bench-load>)
-torc_test(FULL NAME process.bench_cluster_cost LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections cpu,rebalance,memory,lasting)
+torc_test(FULL NAME process.bench_cluster_cost LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections cpu,rebalance,memory,lasting,log-bytes)
 torc_test(FULL NAME process.bench_linearizable LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections linearizable)
 torc_test(FULL NAME process.bench_cluster_faults LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections detection,failover,repair,start,queue --queues list,stream)
 torc_test(FULL NAME process.bench_cluster_network LABELS process TIMEOUT 180 COMMAND ${bench_cluster} --sections round-trips,latency,burst --rings three)
 torc_test(FULL NAME process.bench_cluster_cache LABELS process TIMEOUT 180 COMMAND ${bench_cluster} --sections cache,hit-rate)
 torc_test(FULL NAME process.bench_workloads LABELS process TIMEOUT 300 COMMAND ${CMAKE_SOURCE_DIR}/bench/workloads ${server} redis-server --nodes 3 --turns 1 --scale 0.02)
-torc_test(FULL NAME process.bench_cores LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/cores ${server} --sections scripts --operations 1000)
+torc_test(FULL NAME process.bench_cores LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/cores ${server} --sections scripts,merges --operations 1000 --keys 200000 --maxmemory 16mb --turns 1)
+torc_test(FULL NAME process.bench_production LABELS process TIMEOUT 300 COMMAND ${CMAKE_SOURCE_DIR}/bench/production ${server} --keys 2000 --idle-seconds 1 --bar 300)
+torc_test(FULL NAME process.bench_latency LABELS process TIMEOUT 300 COMMAND ${CMAKE_SOURCE_DIR}/bench/latency ${server} redis-server --only steady,trim --rate 500 --seconds 1)
 torc_test(FULL NAME process.bench_steady LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/steady queue --torc ${server} --seconds 6)
 torc_test(FULL NAME process.bench_backup LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/backup --smoke ${server} ${tool} $<TARGET_FILE:bench-load>)
