@@ -234,7 +234,8 @@ test("Socket.IO's adapter: rooms over two servers", async () => {
   await everybodyHears("after");
   for (const visitor of visitors) visitor.disconnect();
   for (const { sockets } of servers) await sockets.close();
-  for (const client of clients) client.disconnect();
+  // The adapter doesn't wait for its last commands, and disconnect() would reject those that are unanswered.
+  await Promise.all(clients.map((client) => client.quit()));
 });
 
 test("Keyv: values, expiry, namespaces", async () => {
