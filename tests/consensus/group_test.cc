@@ -205,6 +205,28 @@ TEST_F(GroupTest, AFailedHandoverEndsAndTheLeaderServesAgain) {
     EXPECT_EQ(commit(kA).term, first);
 }
 
+TEST_F(GroupTest, ASuccessorThatRestartsDuringTheHandoverDoesNotTakeOverWithoutItsBacklog) {
+    cluster().crash(kA);
+    ASSERT_TRUE(comes_to_serve(kB));
+    cluster().start(kA);
+    cluster().withholds = [](const Packet& packet) { return packet.is<CampaignOrder>(); };
+    ASSERT_TRUE(cluster().run_until([&] { return cluster().leader() == 0; }));
+    cluster().crash(kA);
+    cluster().withholds = nullptr;
+    EXPECT_TRUE(comes_to_serve(kB, 2 * kHopMs));
+    cluster().start(kA);
+    EXPECT_FALSE(comes_to_serve(kA, 1000));
+    EXPECT_TRUE(comes_to_serve(kA));
+}
+
+TEST_F(GroupTest, ALeaderThatMayNotLeadTurnsToAnotherSuccessorWhenTheFirstDies) {
+    cluster().withholds = [](const Packet& packet) { return packet.is<CampaignOrder>() && packet.to == kB; };
+    group(kA).set_may_lead(false);
+    cluster().run(4 * kHopMs);
+    cluster().crash(kB);
+    EXPECT_TRUE(comes_to_serve(kC, 10 * kHopMs));
+}
+
 // ---- replication
 
 TEST_F(GroupTest, OnlyDurableCopiesCount) {

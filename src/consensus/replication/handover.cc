@@ -27,6 +27,13 @@ void Handover::begin(NodeId successor, const Outlet& out) {
     preferred_ready_since_ms_.reset();
 }
 
+void Handover::on_link_lost(NodeId node) {
+    if (node != successor_) return;
+    successor_ = 0;
+    ends_ms_ = INT64_MIN;
+    ++failures_;
+}
+
 void Handover::on_tick(std::span<const ReplicaStream> streams, uint64_t first, const Outlet& out) {
     if (is_under_way()) {
         is_ordered_ = false;  // the order may have been lost

@@ -18,6 +18,9 @@ class Handover {
 
     bool is_under_way() const { return successor_ != 0; }
 
+    /// Gives up an attempt with this successor. The node may have restarted, and then lacks the receipts.
+    void on_link_lost(NodeId node);
+
     /// The next two calls require that the term's first entry, number `first`, is committed.
     void on_tick(std::span<const ReplicaStream> streams, uint64_t first, const Outlet& out);
     /// `is_drained`: no command is running or waits for a commit or a confirmation.
@@ -31,7 +34,7 @@ class Handover {
     const Term term_;
     NodeId successor_ = 0;
     bool is_ordered_ = false;
-    int64_t ends_ms_ = 0;  // of the latest attempt
+    int64_t ends_ms_ = 0;  // of the latest attempt; INT64_MIN if a lost link has ended it
     unsigned failures_ = 0;
     std::optional<int64_t> preferred_ready_since_ms_;
 };

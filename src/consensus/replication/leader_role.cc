@@ -106,6 +106,7 @@ void LeaderRole::inform(NodeId node) {
 void LeaderRole::on_link_lost(NodeId node) {
     if (ReplicaStream* const stream = find(node)) stream->on_link_lost();
     read_index_.on_link_lost(node);
+    handover_.on_link_lost(node);
     inform(node);
 }
 
