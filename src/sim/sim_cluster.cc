@@ -138,6 +138,7 @@ Result<void> SimCluster::start(unsigned index) {
         core.pages_like_its_peers = options_.seed % 2 == 0;
         const uint64_t choice = core.pages_like_its_peers ? options_.seed / 2 : core.actor;
         if (options_.seed % 3 != 0) core.least_compared_foreign_cells = 1;
+        if (options_.seed % 5 == 3) core.max_direct_delta_bytes = 48;
         core.least_paged = kLeastPaged[choice % kLeastPaged.size()];
     }
     say(fmt::format("machine {} starts: node {:.8} actor {:016x}", index, node_name(machine.id),

@@ -1,7 +1,9 @@
 #include "keyspace/cells/locked_cell.h"
 
+#include <string>
 #include <vector>
 
+#include "keyspace/cells/stored_delta.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/load_in_place.h"
 #include "repl/paged/paged_cell.h"
@@ -52,6 +54,17 @@ void LockedCell::store(const PagedJoin& joined, WatchTable& watches) {
     cells_.cluster().stamps.observe(view.newest(), now_ms_ + StampClock::kObserveAheadMs);
     ClusterCounters::add(cells_.cluster().counters.siblings_dropped, joined.dropped);
     record_ = cells_.replace(batch_, key_, record_, joined.cell, view);
+    watches.touch_cell(key_.shard(), key_.bytes);
+}
+
+void LockedCell::merge_delta(std::string_view delta, WatchTable& watches) {
+    overlay_.cold.read_in_place = false;
+    overlay_.is_on_cluster = true;
+    std::string head;
+    const bool is_stored = store_delta({cells_, batch_, overlay_, head, now_ms_}, key_, delta);
+    record_ = cells_.store().lookup(0, key_).record;
+    if (!is_stored) return;
+    cells_.cluster().deltas.add(key_.shard(), key_.bytes, delta, {nullptr, now_ms_});
     watches.touch_cell(key_.shard(), key_.bytes);
 }
 

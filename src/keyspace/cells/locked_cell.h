@@ -34,6 +34,9 @@ class LockedCell {
     PageSet& pages_of_head(std::string_view head);
 
     void store(const PagedJoin& joined, WatchTable& watches);
+    /// Does nothing if the delta was made for another version. Its header must be valid. It throws PageIsCold
+    /// rather than read pages from disk, unless this frame has changes already.
+    void merge_delta(std::string_view delta, WatchTable& watches);
     /// Does nothing unless wants_pages() holds for the cell.
     void move_to_pages();
     /// Ends the frame, and begins another.

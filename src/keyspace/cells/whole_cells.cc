@@ -96,6 +96,21 @@ Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& i
     });
 }
 
+void merge_large_deltas(CellStore cells, WatchTable& watches, std::string_view changes, int64_t now_ms) {
+    (void)unless_damaged([&]() -> Result<void> {
+        std::optional<Change> change = next_change(changes);
+        LockedCell locked(cells, change->key, now_ms);
+        if (MergeGuard(cells.cluster()).refuses(change->key)) return {};
+        try {
+            for (; change && change_refusal(change->cell, now_ms).empty(); change = next_change(changes))
+                locked.merge_delta(change->cell, watches);
+        } catch (const PageIsCold&) {
+            return fail(ErrorKind::busy, "a page must be fetched without the lock");  // Invariant 7
+        }
+        return {};
+    });
+}
+
 void page_whole(CellStore cells, std::string_view key, int64_t now_ms) {
     (void)unless_damaged([&]() -> Result<void> {
         LockedCell(cells, key, now_ms).move_to_pages();

@@ -1,5 +1,5 @@
-// Reads and merges paged cells as wholes. For a large collection either takes seconds, so no I/O thread may
-// do it.
+// Reads and merges paged cells as wholes, and applies large deltas. For a large collection that takes up to
+// seconds, so no I/O thread may do it.
 //
 // Thread rule: on a thread that may block; these wait for the shard's lock and for the disk.
 #pragma once
@@ -36,6 +36,11 @@ struct WholeCell {
 /// linearizable. `corrupt`: this copy can't be read.
 Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming,
                         const std::function<void()>& on_stored);
+
+/// Applies those of `changes` (bus/bus_message.h) that fit, in one frame. They must be deltas of one key. It
+/// stops at a page that is on disk or damaged, and reports nothing: an ordinary merge of the same changes
+/// must follow, which skips those that are applied and gives the answer.
+void merge_large_deltas(CellStore cells, WatchTable& watches, std::string_view changes, int64_t now_ms);
 
 /// Moves the key's collection into pages, if wants_pages() still holds for it.
 void page_whole(CellStore cells, std::string_view key, int64_t now_ms);

@@ -209,6 +209,8 @@ class ClusterCore {
     uint64_t most_light_weight() const { return 128 * least_paged; }
     /// The same for a whole cell that a write has made, 1 MB: moving it aside costs the writes behind it a wait.
     uint64_t most_written_bytes() const { return 4 * most_light_weight(); }
+    /// A replica applies larger deltas on a background thread. Set before the node serves.
+    size_t max_direct_delta_bytes = 64 << 10;
     std::atomic<uint64_t> paged_cells{0};  // ever, under this actor: names their pages
     DeltaBacklog deltas;
     CellTransfers transfers;

@@ -7,6 +7,7 @@
 #include "base/scratch.h"
 #include "bus/bus_message.h"
 #include "keyspace/cells/flush_change.h"
+#include "keyspace/cells/stored_delta.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/load_in_place.h"
 #include "repl/cell/cell_patch.h"
@@ -96,7 +97,9 @@ EntryApplier::Status EntryApplier::change_keys(Mode mode) {
         record_undo_if_needed();
         const auto applies = [&](const KeyChange& change) {
             if (is_flush(change.cell)) return apply_flush(cells_, batch_, change.key.shard(), change.cell);
-            if (is_delta(change.cell)) return replay(change) || mode.skips_misfits;
+            if (is_delta(change.cell))
+                return store_delta({cells_, batch_, pages_, head_, now_ms_}, change.key, change.cell) ||
+                       mode.skips_misfits;
             if (is_patch(change.cell)) return patch(change) || mode.skips_misfits;
             overwrite(change);
             return true;
@@ -196,29 +199,6 @@ bool EntryApplier::patch(const KeyChange& change) {
         if (!cell || !cell->is_sound(old->value())) return false;
     }
     overwrite({change.key, patched_});
-    return true;
-}
-
-/// Returns false, with the key's content unchanged, if the delta was made for another version.
-bool EntryApplier::replay(const KeyChange& change) {
-    const KeyRef& key = change.key;
-    const CellDelta delta = *read_delta(change.cell);
-    Record* record = store_.lookup(0, key).record;
-    if (record == nullptr || fit_of(delta, CellView::of_valid(record->value())) != DeltaFit::next)
-        return false;
-    if (!is_paged_cell(record->value())) record = cells_.force_into_pages(batch_, key, record);
-    const auto owner = page_owner(ValueType::cell, record->value());
-    if (!owner) return false;
-    PageSet& pages = pages_.open(0, key.slot, owner->collection);
-    if (!apply_deltas(head_, CellView::of_valid(record->value()), pages, {&delta, 1})) throw PageIsDamaged{};
-    std::optional<std::string> whole;
-    if (cell_weight(head_) < cluster_.least_kept_paged()) whole = whole_cell(head_, pages);
-    pages_.store();
-    // The head is stored even on the way to a whole cell: its bound says which pages are to be freed.
-    record = cells_.replace(batch_, key, record, head_, CellView::of_valid(head_));
-    if (whole) cells_.replace(batch_, key, record, *whole, CellView::of_valid(*whole));
-    cells_.note_delta(key, change.cell);
-    cluster_.stamps.observe(delta.dot.stamp, now_ms_ + StampClock::kObserveAheadMs);
     return true;
 }
 

@@ -71,7 +71,6 @@ class EntryApplier {
     bool take_back();
     bool load(const KeyRef& key);
     void overwrite(const KeyChange& change);
-    bool replay(const KeyChange& change);
     bool patch(const KeyChange& change);
 
     Store& store_;

@@ -61,8 +61,18 @@ void BusExecutor::run(const CommandSpec* spec, const std::vector<std::string_vie
     request.settings = settings;
     request.settings.has_neighbour = false;
     request.sink = std::move(sink);
-    waiting_bytes_ += bytes_of(request);
-    queue_.push_back(std::move(request));
+    enqueue(std::move(request));
+}
+
+void BusExecutor::run_prepared(Preparation prepare, const CommandSpec* spec,
+                               const std::vector<std::string_view>& words, Sink sink) {
+    Request request;
+    request.spec = spec;
+    request.words.assign(words.begin(), words.end());
+    request.sink = std::move(sink);
+    request.prepare = std::move(prepare);
+    enqueue(std::move(request));
+    feed_unless_paused();
 }
 
 void BusExecutor::run_transaction(const std::vector<std::vector<std::string_view>>& commands,
@@ -78,11 +88,28 @@ void BusExecutor::run_transaction(const std::vector<std::vector<std::string_view
             request.queue.emplace_back(words.begin(), words.end());
     }
     request.sink = std::move(sink);
+    enqueue(std::move(request));
+    feed_unless_paused();
+}
+
+void BusExecutor::enqueue(Request request) {
     waiting_bytes_ += bytes_of(request);
     queue_.push_back(std::move(request));
+}
+
+void BusExecutor::feed_unless_paused() {
     if (client_->pause == Pause::none && client_->retry.empty())
         while (feed()) {
         }
+}
+
+void BusExecutor::begin_preparation() {
+    is_preparing_ = true;
+    std::exchange(queue_.front().prepare, nullptr)([alive = alive_] {
+        if (*alive == nullptr) return;
+        (*alive)->is_preparing_ = false;
+        (*alive)->feed_unless_paused();
+    });
 }
 
 bool BusExecutor::has_work() const {
@@ -171,7 +198,11 @@ void BusExecutor::fill_queue(std::vector<std::vector<std::string>>& commands) {
 }
 
 bool BusExecutor::feed() {
-    if (queue_.empty() || client_->pause != Pause::none) return false;
+    if (queue_.empty() || client_->pause != Pause::none || is_preparing_) return false;
+    if (queue_.front().prepare != nullptr) {
+        begin_preparation();
+        return false;
+    }
     Request request = std::move(queue_.front());
     queue_.pop_front();
     waiting_bytes_ -= bytes_of(request);

@@ -49,6 +49,11 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     /// has to wait.
     void run(const CommandSpec* spec, const std::vector<std::string_view>& words, const Settings& settings,
              Sink sink);
+    /// As run(), but when its turn has come it first calls `prepare`. The command and those after it wait
+    /// until that has called `done`, which it must do on this thread, and not at once.
+    using Preparation = std::function<void(std::function<void()> done)>;
+    void run_prepared(Preparation prepare, const CommandSpec* spec, const std::vector<std::string_view>& words,
+                      Sink sink);
     /// A transaction's queue and its EXEC.
     void run_transaction(const std::vector<std::vector<std::string_view>>& commands, const Settings& settings,
                          Sink sink);
@@ -84,11 +89,15 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
         std::vector<std::vector<std::string>> queue;  // of a transaction
         Settings settings;
         Sink sink;
+        Preparation prepare;
     };
     struct Begun {
         Sink sink;
         RoutedTrace trace = {};
     };
+    void enqueue(Request request);
+    void begin_preparation();
+    void feed_unless_paused();
     void send_trace(const RoutedTrace& trace);
     bool start(const CommandSpec* spec, const std::vector<std::string_view>& words, const Settings& settings);
     void fill_queue(std::vector<std::vector<std::string>>& commands);
@@ -101,6 +110,7 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     size_t waiting_bytes_ = 0;         // in it
     std::deque<Begun> sinks_;          // of commands that have begun
     std::deque<uint64_t> boundaries_;  // behind the ends of their replies
+    bool is_preparing_ = false;        // the first of queue_
     std::string trace_;
     std::shared_ptr<void> mark_;
     size_t marked_ = 0;  // commands that it is kept for

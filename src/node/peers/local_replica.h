@@ -70,6 +70,11 @@ class LocalReplica {
     bool evicts() const { return node_.evicts(); }
     bool is_above_maxmemory() const { return worker_.is_above_maxmemory(); }
     bool make_room() const { return worker_.make_room(); }
+    /// False if a merge would have to wait for loading or the log, or may be refused for lack of memory.
+    bool takes_background_merges() const {
+        return !is_loading() && log_takes_more() &&
+               (evicts() || store().log_enabled() || !is_above_maxmemory());
+    }
 
     // ---- the log
     bool log_is_failing() const { return node_.log_is_failing(); }

@@ -12,10 +12,10 @@
 namespace torc {
 namespace {
 
-std::optional<MergeMessage> write_with_deltas(const BusFrameReader::Message& message) {
+std::optional<MergeMessage> write_with_deltas(const BusFrameReader::Message& message, size_t max_bytes) {
     auto merge = message.kind == BusKind::merge ? decode_merge(message.body) : std::nullopt;
-    if (merge &&
-        (merge->reason != MergeReason::write || !merge->author.empty() || !has_deltas(merge->changes)))
+    if (merge && (merge->reason != MergeReason::write || !merge->author.empty() ||
+                  merge->changes.size() > max_bytes || !has_deltas(merge->changes)))
         merge.reset();
     return merge;
 }
@@ -69,7 +69,8 @@ bool DirectMerger::merge_cells(const Sender& from, const KeyRef& first, const Me
 
 DirectMerger::Served DirectMerger::merge_deltas(const Sender& from,
                                                 std::span<const ArrivedMessage> messages) {
-    auto merge = write_with_deltas(messages.front().message);
+    const size_t max_bytes = peers_.cluster.max_direct_delta_bytes;
+    auto merge = write_with_deltas(messages.front().message, max_bytes);
     if (!merge || from.link.standing.is_below_gc_epoch) return {};
     const LocalReplica& local = peers_.local;
     RunningCommand& run = local.run();
@@ -91,8 +92,8 @@ DirectMerger::Served DirectMerger::merge_deltas(const Sender& from,
         do {
             ops.push_back(merge->op);
             has_receipts |= !merge->receipt.empty();
-            merge =
-                ops.size() < messages.size() ? write_with_deltas(messages[ops.size()].message) : std::nullopt;
+            merge = ops.size() < messages.size() ? write_with_deltas(messages[ops.size()].message, max_bytes)
+                                                 : std::nullopt;
         } while (merge && merge->seen == first.seen && add_deltas_of_same_key(merge->changes));
         if (apply_deltas() && !are_deltas_concurrent(from.link, first)) continue;
         ops.resize(merged);  // an executor applies them again, and gives the answer

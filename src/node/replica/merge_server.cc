@@ -25,6 +25,12 @@ std::optional<std::vector<std::string_view>> command_for(std::string_view name, 
     return words;
 }
 
+bool are_deltas_of(std::string_view key, std::string_view changes) {
+    while (const auto change = next_change(changes))
+        if (change->key != key || !is_delta(change->cell)) return false;
+    return true;
+}
+
 }  // namespace
 
 void MergeServer::answer(PeerLink& link, uint64_t op, BusStatus status) {
@@ -91,14 +97,22 @@ void MergeServer::merge_later(const Sender& from, const Merge& merge) {
     if (merge.in_background) return merge_in_background(from, merge);
     const bool is_limited = may_need_memory(message.changes);
     if (merge.is_offer)
-        executor.run(is_limited ? &kOfferCommand : &kOfferAnywayCommand, *words, {},
-                     offer_sink(from.link.number, message.op));
-    else
-        executor.run(
-            is_limited ? &kMergeCommand : &kMergeAnywayCommand, *words, {},
-            message.author.empty()
-                ? acks_.sink(from, message, ShardPlans::shards_of(message.changes), BusStatus::refused)
-                : acks_.sink_of_resent(from, message));
+        return executor.run(is_limited ? &kOfferCommand : &kOfferAnywayCommand, *words, {},
+                            offer_sink(from.link.number, message.op));
+    const CommandSpec* const command = is_limited ? &kMergeCommand : &kMergeAnywayCommand;
+    BusExecutor::Sink sink =
+        message.author.empty()
+            ? acks_.sink(from, message, ShardPlans::shards_of(message.changes), BusStatus::refused)
+            : acks_.sink_of_resent(from, message);
+    if (message.changes.size() <= peers_.cluster.max_direct_delta_bytes ||
+        !are_deltas_of(merge.first.key, message.changes))
+        return executor.run(command, *words, {}, std::move(sink));
+    // The command then finds the deltas applied, and only judges and answers the write.
+    auto apply = [&peers = peers_,
+                  changes = std::string(message.changes)](std::function<void()> done) mutable {
+        merge_deltas_in_background(peers, std::move(changes), std::move(done));
+    };
+    executor.run_prepared(std::move(apply), command, *words, std::move(sink));
 }
 
 bool MergeServer::has_room_for_hint(const Merge& merge) const {
@@ -130,10 +144,8 @@ bool MergeServer::needs_background(std::string_view cell, MergeReason reason) co
     const uint64_t limit =
         is_repair ? peers_.cluster.most_light_weight() : peers_.cluster.most_written_bytes();
     if (__builtin_expect(cell.size() <= limit, 1)) return false;
-    const bool lacks_memory = !local.evicts() && !local.store().log_enabled() && local.is_above_maxmemory();
     const auto view = CellView::parse(cell);
-    return view && view->type() != ValueType::string && !lacks_memory && !local.is_loading() &&
-           local.log_takes_more();
+    return view && view->type() != ValueType::string && local.takes_background_merges();
 }
 
 void MergeServer::merge_in_background(const Sender& from, const Merge& merge) {

@@ -1,6 +1,6 @@
 // Serves a peer's requests to change this node's copies: writes, repairs, hints, patches, and the purging of
 // tombstones. It decides whether a request is accepted and which way it takes: DirectMerger, an executor, or
-// a background thread for a large collection.
+// a background thread for a large collection or delta.
 //
 // Thread rule: the worker's thread.
 #pragma once

@@ -189,6 +189,24 @@ void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& chan
     });
 }
 
+void merge_deltas_in_background(PeerLayer& peers, std::string changes, std::function<void()> done) {
+    const LocalReplica& local = peers.local;
+    std::string_view rest = changes;
+    const std::string key(next_change(rest)->key);
+    const auto tell =
+        callback_on_worker<Result<void>>(peers, key, [&local, key, done = std::move(done)](auto&) {
+            local.wake_blocked_on(key);
+            done();
+        });
+    if (!local.takes_background_merges()) return tell({});
+    local.host().run_blocking([tell, cells = cell_store_of(peers), &watches = local.watches(),
+                               changes = std::move(changes), now_ms = local.wall_ms(),
+                               busy = peers.cluster.loops.add_task()] {
+        merge_large_deltas(cells, watches, changes, now_ms);
+        tell({});
+    });
+}
+
 void page_whole_in_background(PeerLayer& peers, std::string_view key) {
     const LocalReplica& local = peers.local;
     local.host().run_blocking([cells = cell_store_of(peers), name = std::string(key),

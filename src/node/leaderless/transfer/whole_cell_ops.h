@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <string_view>
 
 #include "bus/bus_message.h"
@@ -28,6 +29,9 @@ enum class Urgency : uint8_t { normal, urgent };
 /// log is written. For a collection's head, the elements are fetched from the peer.
 void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change, Urgency urgency,
                                std::function<void(bool joined)> done);
+
+/// See merge_large_deltas(). It does nothing unless LocalReplica::takes_background_merges() holds.
+void merge_deltas_in_background(PeerLayer& peers, std::string changes, std::function<void()> done);
 
 /// See page_whole(). There is no callback.
 void page_whole_in_background(PeerLayer& peers, std::string_view key);
