@@ -103,13 +103,18 @@ void BusExecutor::feed_unless_paused() {
         }
 }
 
-void BusExecutor::begin_preparation() {
-    is_preparing_ = true;
+/// Returns false if the first request runs without one.
+bool BusExecutor::begin_preparation() {
+    if (queue_.front().prepare == nullptr) return false;
+    const size_t bytes = bytes_of(queue_.front());
+    if (waiting_bytes_ - bytes > kMaxWaitingBytes / 4) return false;
+    prepared_bytes_ = bytes;
     std::exchange(queue_.front().prepare, nullptr)([alive = alive_] {
         if (*alive == nullptr) return;
-        (*alive)->is_preparing_ = false;
+        (*alive)->prepared_bytes_ = 0;
         (*alive)->feed_unless_paused();
     });
+    return true;
 }
 
 bool BusExecutor::has_work() const {
@@ -198,11 +203,8 @@ void BusExecutor::fill_queue(std::vector<std::vector<std::string>>& commands) {
 }
 
 bool BusExecutor::feed() {
-    if (queue_.empty() || client_->pause != Pause::none || is_preparing_) return false;
-    if (queue_.front().prepare != nullptr) {
-        begin_preparation();
+    if (queue_.empty() || client_->pause != Pause::none || prepared_bytes_ != 0 || begin_preparation())
         return false;
-    }
     Request request = std::move(queue_.front());
     queue_.pop_front();
     waiting_bytes_ -= bytes_of(request);

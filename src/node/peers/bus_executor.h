@@ -50,10 +50,11 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     void run(const CommandSpec* spec, const std::vector<std::string_view>& words, const Settings& settings,
              Sink sink);
     /// As run(), but when its turn has come it first calls `prepare`. The command and those after it wait
-    /// until that has called `done`, which it must do on this thread, and not at once.
+    /// until that has called `done`, which it must do on this thread, and not at once. `prepare` is skipped
+    /// if many bytes wait behind it: this thread then does the work, and so slows the sender down.
     using Preparation = std::function<void(std::function<void()> done)>;
-    void run_prepared(Preparation prepare, const CommandSpec* spec, const std::vector<std::string_view>& words,
-                      Sink sink);
+    void run_prepared(Preparation prepare, const CommandSpec* spec,
+                      const std::vector<std::string_view>& words, Sink sink);
     /// A transaction's queue and its EXEC.
     void run_transaction(const std::vector<std::vector<std::string_view>>& commands, const Settings& settings,
                          Sink sink);
@@ -67,8 +68,12 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     bool has_moving_fetch();
     /// Of commands that haven't begun.
     size_t waiting_bytes() const { return waiting_bytes_; }
-    /// True if so much waits that a peer must try again later.
-    bool is_overloaded() const { return waiting_bytes_ > kMaxWaitingBytes; }
+    /// True if so much waits that a peer must try again later. Nothing slows the sender down during a
+    /// preparation, so the limit is higher then.
+    bool is_overloaded() const {
+        return waiting_bytes_ >
+               (prepared_bytes_ == 0 ? kMaxWaitingBytes : 4 * (kMaxWaitingBytes + prepared_bytes_));
+    }
     /// Holds a large reply back while `has_room` returns false. The executor must be woken to try again.
     using HasRoom = std::function<bool(const ClientCore& client, size_t reply_bytes)>;
     void pace_by(HasRoom has_room) { has_room_ = std::move(has_room); }
@@ -96,7 +101,7 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
         RoutedTrace trace = {};
     };
     void enqueue(Request request);
-    void begin_preparation();
+    bool begin_preparation();
     void feed_unless_paused();
     void send_trace(const RoutedTrace& trace);
     bool start(const CommandSpec* spec, const std::vector<std::string_view>& words, const Settings& settings);
@@ -108,9 +113,9 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     static size_t bytes_of(const Request& request);
     std::deque<Request> queue_;
     size_t waiting_bytes_ = 0;         // in it
+    size_t prepared_bytes_ = 0;        // of its first request, while that is being prepared
     std::deque<Begun> sinks_;          // of commands that have begun
     std::deque<uint64_t> boundaries_;  // behind the ends of their replies
-    bool is_preparing_ = false;        // the first of queue_
     std::string trace_;
     std::shared_ptr<void> mark_;
     size_t marked_ = 0;  // commands that it is kept for

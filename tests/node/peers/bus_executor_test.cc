@@ -60,6 +60,51 @@ TEST_F(Executor, EachReplyGoesToItsSink) {
     EXPECT_TRUE(executor_->idle());
 }
 
+class PreparedCommands : public Executor {
+  protected:
+    void run_prepared(const std::vector<std::string_view>& words) {
+        workers[0]->begin_turn();
+        executor_->run_prepared([this](std::function<void()> done) { preparing_.push_back(std::move(done)); },
+                                nullptr, words, sink());
+        workers[0]->end_turn();
+    }
+    void end_preparation(size_t number) {
+        workers[0]->begin_turn();
+        std::exchange(preparing_.at(number), nullptr)();
+        workers[0]->end_turn();
+        settle();
+    }
+
+    std::vector<std::function<void()>> preparing_;
+};
+
+TEST_F(PreparedCommands, KeepTheirPlace) {
+    begin();
+    run_prepared({"INCR", "k"});
+    run({"INCR", "k"});
+    run_prepared({"INCR", "k"});
+    EXPECT_EQ(preparing_.size(), 1u);
+    EXPECT_THAT(take(), IsEmpty());
+    end_preparation(0);
+    EXPECT_THAT(take(), ElementsAre(":1\r\n", ":2\r\n"));
+    end_preparation(1);
+    EXPECT_THAT(take(), ElementsAre(":3\r\n"));
+    EXPECT_TRUE(executor_->idle());
+}
+
+TEST_F(PreparedCommands, RunUnpreparedRatherThanOverloadTheQueue) {
+    begin();
+    const std::string large(BusExecutor::kMaxWaitingBytes / 2, 'k');
+    for (int i = 0; i < 6; ++i) run_prepared({"EXISTS", large});
+    EXPECT_FALSE(executor_->is_overloaded());
+    end_preparation(0);
+    EXPECT_EQ(take().size(), 5u) << "only the last one has nothing behind it";
+    for (int i = 0; i < 12; ++i) run({"EXISTS", large});
+    EXPECT_TRUE(executor_->is_overloaded()) << "a preparation that hangs doesn't take all memory";
+    end_preparation(1);
+    EXPECT_EQ(take().size(), 13u);
+}
+
 TEST_F(Executor, CommandsWaitForTheOneBeforeWhateverItWaitsFor) {
     begin();
     const std::string key = "k";
