@@ -105,10 +105,11 @@ void ColdFetch::pin(SpaceId db, const KeyRef& key, size_t value_bytes) {
 }
 
 /// Each run repeats all work so far. With a share more pages each time the runs together cost a multiple of the last
-/// one instead of its square, and the thread waits for the disk about as long as it works.
-void ColdFetch::count_miss() {
-    constexpr unsigned kUsualMisses = 8, kShare = 16;
-    reads_in_place = ++misses_ > kUsualMisses ? pins_.size() / kShare : 0;
+/// one instead of its square, and the thread waits for the disk about as long as it works. A large write works long
+/// between its misses, so it also earns reads by its changes.
+void ColdFetch::count_miss(size_t splices) {
+    constexpr unsigned kUsualMisses = 8, kShare = 16, kSplicesPerRead = 256;
+    reads_in_place = std::max(++misses_ > kUsualMisses ? pins_.size() / kShare : 0, splices / kSplicesPerRead);
 }
 
 void ColdFetch::clear() {

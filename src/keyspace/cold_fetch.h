@@ -79,8 +79,8 @@ class ColdFetch {
     const std::vector<ShardId>& page_shards() const { return page_shards_; }
     /// The size of the pinned records that are pages.
     uint64_t page_bytes = 0;
-    /// The command has missed a page, and will run anew.
-    void count_miss();
+    /// The command has missed a page after so many changes to others, and will run again.
+    void count_miss(size_t splices);
     /// So many pages it may then read where it stands, before it leaves for another one.
     size_t reads_in_place = 0;
     uint64_t luck = 0;  // of the command, as PageOverlay has it

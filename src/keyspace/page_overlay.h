@@ -64,6 +64,8 @@ class PageOverlay {
     bool empty() const { return sets_in_use_ == 0; }
     /// Whether some page has been changed and isn't stored yet.
     bool has_changes() const { return open_changes_ != 0; }
+    /// The changes that were made in place so far. They measure the work that drop() would waste.
+    size_t splice_count() const { return splices_.size(); }
     void store();
     /// Stores the changes to these pages, which then can't be undone.
     void store(PageSet& pages);

@@ -82,6 +82,27 @@ TEST_F(ColdKeys, ACommandOnManyColdPagesDoesNotRunAnewForEach) {
     EXPECT_LT(node->core().store->used_bytes(), cold_bytes + 20'000) << "pages stay pinned";
 }
 
+TEST_F(ColdKeys, ALargeWriteThatMissesAPageNowAndThenRunsFewTimes) {
+    start();
+    Connection& c = connect();
+    constexpr int kMembers = 20'000;
+    const auto zadd = [](int offset) {
+        std::string command = "*" + std::to_string(2 + 2 * kMembers) + "\r\n$4\r\nZADD\r\n$1\r\nz\r\n";
+        for (int i = 0; i < kMembers; ++i)
+            for (const std::string& word : {std::to_string(2 * i + offset), "m" + std::to_string(i)})
+                command += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+        return command;
+    };
+    ASSERT_EQ(c(zadd(0)), ":20000\r\n");
+    unload_all(c);
+    c("ZSCAN z 0 COUNT 100000");  // a part of the pages stays cold
+    const size_t before = hosts[0]->blocking_tasks;
+    EXPECT_EQ(c(zadd(1)), ":0\r\n");
+    EXPECT_GT(hosts[0]->blocking_tasks, before);
+    EXPECT_LT(hosts[0]->blocking_tasks - before, 33u);
+    EXPECT_EQ(c("ZSCORE z m19999"), "$5\r\n39999\r\n");
+}
+
 TEST_F(ColdKeys, WhatWasReadForACommandThatIsThenRefusedIsLetGo) {
     start();
     Connection& c = connect();

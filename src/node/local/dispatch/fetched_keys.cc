@@ -277,7 +277,7 @@ bool want_exact_counts(WorkerCore& worker, ClientCore& client, const CommandSpec
 Obstacle meet_cold_page(WorkerCore& worker, ClientCore& client, size_t mark) {
     TORC_DEBUG_CHECK(!worker.batch.is_touched());  // or the next run would repeat a change
     client.fetch.luck = worker.run.pages.luck;
-    client.fetch.count_miss();
+    client.fetch.count_miss(worker.run.pages.splice_count());
     const auto wanted = std::exchange(worker.run.pages.wanted, {});
     worker.savepoint.roll_back_command();
     client.reply.rewind(mark);
