@@ -12,7 +12,7 @@ namespace torc {
 TransactionAttempt::TransactionAttempt(SharedStepPort port, Terms terms)
     : port_(std::move(port)),
       terms_(std::move(terms)),
-      ref_{terms_.id, terms_.is_linearizable, 0, terms_.moves_keys} {}
+      ref_{terms_.id, terms_.is_linearizable, 0, terms_.moves_keys, terms_.reserves_dots} {}
 
 void TransactionAttempt::fetch(std::vector<ShardStep> steps, OnFetched on_fetched, OnRoundEnd done) {
     TORC_CHECK(is_open_ && !steps.empty());
@@ -40,6 +40,8 @@ void TransactionAttempt::send_round(std::vector<ShardStep> steps, std::function<
         step.age = terms_.age;
         step.primary = ref_.primary;
         step.extends = step.kind == StepKind::lock && locked_.contains(step.shard);
+        step.has_dots = step.kind == StepKind::lock && ref_.has_dots;
+        step.is_under_locks = step.kind != StepKind::lock && has_locks() && !mutant("read-keeps-locks");
         const auto sent = std::make_shared<ShardStep>(std::move(step));
         port_->send(*sent, [this, sent, finished = std::move(finished)](StepReply reply) {
             on_reply(*sent, std::move(reply));

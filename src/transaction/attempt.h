@@ -35,6 +35,8 @@ class TransactionAttempt : public std::enable_shared_from_this<TransactionAttemp
         /// The attempt takes its first lock alone. That costs a round trip, but it can wait there for any
         /// other attempt, where it would otherwise have to give way to an older one.
         bool expects_conflict = true;
+        /// Its locks reserve dots for its changes. Only for leaderless keys.
+        bool reserves_dots = false;
     };
     struct Failure {
         ShardStep step;
@@ -47,6 +49,7 @@ class TransactionAttempt : public std::enable_shared_from_this<TransactionAttemp
 
     /// Sends one round of `lock`, `read` or `validate` steps, at most one for each shard. The first lock ever
     /// names the primary shard. The first reply other than `done` aborts the attempt and ends the round.
+    /// Reads after a lock need bus_since::kStepOptions.
     void fetch(std::vector<ShardStep> steps, OnFetched on_fetched, OnRoundEnd done);
     /// All shards of the record must be locked, and no round may be under way. An empty record confirms that
     /// the locks have held.

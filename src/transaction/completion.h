@@ -13,6 +13,7 @@ struct AttemptRef {
     bool is_linearizable = false;
     ShardId primary = 0;
     bool moves_keys = false;
+    bool has_dots = false;  // true only on the executor
 
     ShardStep step(StepKind kind, ShardId shard) const {
         return {.kind = kind,
@@ -20,6 +21,7 @@ struct AttemptRef {
                 .is_linearizable = is_linearizable,
                 .attempt = id,
                 .moves_keys = moves_keys,
+                .has_dots = has_dots && kind == StepKind::apply,
                 .primary = primary};
     }
     ShardStep apply_step(ShardChanges changes) const;

@@ -10,6 +10,7 @@ namespace torc {
 namespace {
 
 constexpr char kLockField = 'l', kRecordField = 'r', kAbortField = 'a', kRecoveryField = 'v';
+constexpr uint64_t kGateHash = 0;
 
 std::string field_name(char kind, const AttemptId& attempt) {
     WireWriter out;
@@ -55,6 +56,7 @@ bool overlap(std::span<const uint64_t> some, std::span<const uint64_t> others) {
 std::vector<uint64_t> keys_after(const ShardStep& step, const std::optional<AttemptLock>& held) {
     if (!step.listings.empty() || (held && held->keys.empty())) return {};
     std::vector<uint64_t> keys = held ? held->keys : std::vector<uint64_t>();
+    if (step.takes_gate) keys.push_back(kGateHash);
     for (const StepKey& key : step.keys) {
         if (const uint64_t hash = lock_hash(key.name); std::ranges::count(keys, hash) == 0)
             keys.push_back(hash);
@@ -108,7 +110,7 @@ LockVerdict LockTable::judge(const ShardStep& step, const IsLapsed& is_lapsed) c
     const std::vector<uint64_t> keys = keys_after(step, held);
     const std::vector<AttemptLock> all = locks();
     const bool is_full = step.kind == StepKind::lock && !held && all.size() >= kMaxAttempts;
-    const bool holds_locks = step.kind == StepKind::lock && !step.is_first_lock;
+    const bool holds_locks = step.kind == StepKind::lock ? !step.is_first_lock : step.is_under_locks;
     LockVerdict verdict = LockVerdict::free;
     for (const AttemptLock& other : all) {
         if (other.attempt == step.attempt || !(is_full || overlap(keys, other.keys))) continue;

@@ -81,6 +81,15 @@ struct ShardStep {
     bool moves_keys = false;
     uint64_t ring_epoch = 0;  // under which the executor has named the keys of a read or lock
 
+    // ---- options, which need bus_since::kStepOptions
+    /// `read` and `validate`: the attempt holds locks, so the step gives way as its `lock` would. It has
+    /// `age`.
+    bool is_under_locks = false;
+    /// `lock`: also locks the shard's gate, a name that no key has (node/transactions/gate.h).
+    bool takes_gate = false;
+    /// `lock`: reserves a dot for each wanted cell. `apply`: the sender is the executor of such an attempt.
+    bool has_dots = false;
+
     // ---- of `lock`
     TransactionAge age = {};
     ShardId primary = 0;
@@ -111,6 +120,7 @@ struct FetchedCell {
     KeyVersion version;
     std::string cell = {};  // or the head of a paged one. Empty if there is none, or it wasn't wanted
     std::vector<FetchedPage> pages = {};
+    std::string dot = {};  // that is reserved for the key's change (repl/cell/reserved_dot.h), if any
 };
 
 struct KeyInListing {

@@ -1,5 +1,7 @@
 #include "transaction/step_codec.h"
 
+#include <algorithm>
+
 #include "cluster/wire/wire.h"
 
 namespace torc {
@@ -39,6 +41,27 @@ ShardId read_shard(WireReader& in) {
     return static_cast<ShardId>(in.varint(kShards - 1));
 }
 
+constexpr uint8_t kUnderLocks = 1, kTakesGate = 2, kHasDots = 4;
+
+/// A step without options ends before them, as older nodes expect.
+void write_options(WireWriter& out, const ShardStep& step) {
+    const auto options =
+        static_cast<uint8_t>((step.is_under_locks ? kUnderLocks : 0) | (step.takes_gate ? kTakesGate : 0) |
+                             (step.has_dots ? kHasDots : 0));
+    if (options != 0) out.u8(options);
+    if (!step.is_under_locks) return;
+    out.i64(step.age.began_ms);
+    out.u64(step.age.tie_breaker);
+}
+
+void read_options(WireReader& in, ShardStep& step) {
+    const uint64_t options = in.left() != 0 ? in.varint(kUnderLocks | kTakesGate | kHasDots) : 0;
+    step.is_under_locks = (options & kUnderLocks) != 0;
+    step.takes_gate = (options & kTakesGate) != 0;
+    step.has_dots = (options & kHasDots) != 0;
+    if (step.is_under_locks) step.age = {in.i64(), in.u64()};
+}
+
 }  // namespace
 
 std::string encode_step(const ShardStep& step) {
@@ -69,6 +92,7 @@ std::string encode_step(const ShardStep& step) {
         write_optional(out, request.pattern);
     });
     out.string(step.payload);
+    write_options(out, step);
     return out.take();
 }
 
@@ -92,6 +116,7 @@ std::optional<ShardStep> decode_step(std::string_view bytes, std::span<const std
     }
     read_list(in, step.listings, [&](ListingRequest& request) { request = {in.u8(), read_optional(in)}; });
     step.payload = in.string(in.left());
+    read_options(in, step);
     return in.finish(std::move(step));
 }
 
@@ -120,6 +145,8 @@ std::string encode_step_reply(const StepReply& reply) {
     });
     out.varint(reply.least_sequence);
     out.u8(reply.was_recovered ? 1 : 0);
+    if (std::ranges::any_of(reply.cells, [](const FetchedCell& fetched) { return !fetched.dot.empty(); }))
+        for (const FetchedCell& fetched : reply.cells) out.string(fetched.dot);
     return out.take();
 }
 
@@ -141,6 +168,8 @@ std::optional<StepReply> decode_step_reply(std::string_view bytes) {
     });
     reply.least_sequence = in.varint();
     reply.was_recovered = in.flag();
+    if (in.left() != 0)
+        for (FetchedCell& fetched : reply.cells) fetched.dot = in.string(in.left());
     return in.finish(std::move(reply));
 }
 

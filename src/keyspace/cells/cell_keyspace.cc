@@ -26,6 +26,7 @@
 #include "repl/cell/blind_values.h"
 #include "repl/cell/cell_patch.h"
 #include "repl/cell/cell_trim.h"
+#include "repl/cell/reserved_dot.h"
 #include "repl/cell/paged_string.h"
 #include "repl/collection/cell_value.h"
 #include "repl/paged/delta_replay.h"
@@ -109,6 +110,7 @@ CellKeyspace::Draft* CellKeyspace::draft_of(std::string_view key) {
 bool CellKeyspace::put_draft(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
     const bool more_may_follow = run_.pages.cold.read_in_place;
     if (!more_may_follow || run_.blind || is_sibling_type(type) || bytes.size() < kLeastDraft) return false;
+    if (given_stamp) return false;  // another node, which may have listeners, must make the same writes
     // All else of that size is in pages, or about to be.
     if (type == ValueType::list || type == ValueType::stream || names_pages(bytes) || has_outgrown(type, bytes)) return false;
     // Who is told of each change sees each; and the last field that expires takes the key with it.
@@ -148,10 +150,13 @@ bool CellKeyspace::hidden(const CellView& view) const {
     return at != kNoExpiry && at <= run_.now_ms;
 }
 
-WriteStamp CellKeyspace::stamp(std::string_view old) {
-    if (__builtin_expect(given_stamp.has_value(), 0) && floor_of(old) < given_stamp->stamp)
-        return {given_stamp->actor, ++given_stamp->stamp};
-    return next_write_stamp(run_, old);
+WriteStamp CellKeyspace::stamp(const KeyRef& key, std::string_view old) {
+    if (__builtin_expect(!given_stamp.has_value(), 1) || floor_of(old) >= given_stamp->stamp)
+        return next_write_stamp(run_, key, old);
+    WriteStamp next = next_given_stamp(*given_stamp, old);
+    next.pushes_to_front = run_.pushes_to_front;
+    run_.cells->cluster().stamps.observe(next.stamp, run_.now_ms + StampClock::kObserveAheadMs);
+    return next;
 }
 
 std::string_view CellKeyspace::bytes_of(const KeyRef& key) {
@@ -304,7 +309,7 @@ void CellKeyspace::put_incremented(std::string_view key, ValueType type, std::st
         return put_after_draft(key, {type, bytes, expire_at_ms}, {Intent::increment, element});
     const KeyRef at = ref(key);
     const std::string_view old = countable(at);
-    write_sum(out_, old, stamp(old), bytes) ? store(at, out_) : put(key, type, bytes, expire_at_ms);
+    write_sum(out_, old, stamp(at, old), bytes) ? store(at, out_) : put(key, type, bytes, expire_at_ms);
 }
 
 void CellKeyspace::put_field_expiries(std::string_view key, std::string_view bytes, int64_t expire_at_ms) {
@@ -342,7 +347,7 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
         ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
     const bool wants_edit = old.size() >= cluster.least_patched / kEditedFraction && old.size() <= kMostEdited;
     edit_.clear();
-    WriteStamp next = stamp(old);
+    WriteStamp next = stamp(at, old);
     set_intent(next, intent, run_, at.shard());
     // The elements of an expired key must not keep their dots, which a concurrent deletion covers.
     const bool starts_anew = is_paged_cell(old) || (hidden(before) && !mutant("expired-elements-kept"));
@@ -365,7 +370,7 @@ void CellKeyspace::put_beside_late_additions(const KeyRef& key, const Value& val
     delete_if_expired(key);
     const std::string_view old = whole_of(key);
     std::string written;
-    WriteStamp next = stamp(old);
+    WriteStamp next = stamp(key, old);
     next.intent = intent;
     if (is_sibling_type(value.type))
         write_value(written, {}, next, value.bytes, value.expire_at_ms, value.type);
@@ -394,10 +399,10 @@ void CellKeyspace::delete_if_expired(const KeyRef& key) {
 void CellKeyspace::delete_expired(const KeyRef& key) {
     const std::string_view old = bytes_of(key);
     if (CellView::of_valid(old).has_late_additions()) {
-        write_end_of_key(out_, whole_of(key), stamp(old));
+        write_end_of_key(out_, whole_of(key), stamp(key, old));
         note_ready(key.bytes);
     } else {
-        write_delete(out_, old, stamp(old), true);
+        write_delete(out_, old, stamp(key, old), true);
     }
     replace(key, out_);
 }
@@ -421,7 +426,7 @@ void CellKeyspace::add(std::string_view key, int64_t amount, std::string_view re
     const KeyRef at = ref(key);
     // A total that can't grow any further: the sum becomes the value.
     const std::string_view old = countable(at);
-    if (run_.is_linearizable || !write_add(out_, old, stamp(old), amount))
+    if (run_.is_linearizable || !write_add(out_, old, stamp(at, old), amount))
         return put(key, ValueType::string, result, expire_at_ms);
     store(at, out_);
 }
@@ -430,7 +435,7 @@ void CellKeyspace::add_decimal(std::string_view key, long double amount, std::st
                                int64_t expire_at_ms) {
     const KeyRef at = ref(key);
     const std::string_view old = countable(at);
-    if (run_.is_linearizable || !write_add_decimal(out_, old, stamp(old), amount))
+    if (run_.is_linearizable || !write_add_decimal(out_, old, stamp(at, old), amount))
         return put(key, ValueType::string, result, expire_at_ms);
     store(at, out_);
 }
@@ -462,7 +467,7 @@ bool CellKeyspace::put_resolved(std::string_view key, std::string_view token, Va
     settle(key);
     const KeyRef at = ref(key);
     const std::string_view old = whole_of(at);
-    write_resolved(out_, old, stamp(old), bytes, expire_at_ms, std::move(seen), run_.siblings.most(key), type);
+    write_resolved(out_, old, stamp(at, old), bytes, expire_at_ms, std::move(seen), run_.siblings.most(key), type);
     store(at, out_);
     return true;
 }
@@ -474,7 +479,7 @@ bool CellKeyspace::erase(std::string_view key) {
     if (!value) return false;
     if (value->type == ValueType::stream) note_ready(key);  // its groups' readers are told
     const std::string_view old = bytes_of(at);
-    write_delete(out_, old, stamp(old));
+    write_delete(out_, old, stamp(at, old));
     store(at, out_);
     return true;
 }
@@ -492,7 +497,7 @@ void CellKeyspace::set_expiry(std::string_view key, int64_t at_ms) {
         page_string(at);
     const std::string_view old = bytes_of(at);
     if (is_paged_cell(old)) return put_paged(at, visible(at)->bytes, at_ms);
-    write_expiry(out_, old, stamp(old), at_ms);
+    write_expiry(out_, old, stamp(at, old), at_ms);
     store(at, out_);
 }
 
@@ -569,7 +574,7 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
     const auto view = CellView::parse(found->value());
     if (!view->exists()) return false;
     if (hidden(*view)) return expire(key);
-    write_delete(out_, found->value(), stamp(found->value()));
+    write_delete(out_, found->value(), stamp(at, found->value()));
     replace(at, out_);
     TORC_CHECK(!run_.changes.empty());  // Invariant 18
     changed(at);
@@ -608,7 +613,7 @@ bool CellKeyspace::trim(std::string_view key, std::span<const OthersCell> others
     if (trim_cell(out_, mine, may_retire))
         ClusterCounters::add(cluster.counters.entries_retired, listed_entries(mine) - listed_entries(out_));
     else if (!cluster.members_read_origins.load() ||
-             !write_fold(out_, mine, stamp(mine), {may_retire, is_everywhere}))
+             !write_fold(out_, mine, stamp(at, mine), {may_retire, is_everywhere}))
         return false;
     replace(at, out_);
     return true;
@@ -620,6 +625,11 @@ void CellKeyspace::forget(std::string_view key) {
     if (found == nullptr) return;
     run_.cells->forget(run_.batch, at, found);
     cached_ = {};
+}
+
+void CellKeyspace::replicate_again(std::string_view key) {
+    const KeyRef at = ref(key);
+    if (const std::string_view cell = bytes_of(at); !is_paged_cell(cell)) tell_replicas(at, cell, {});
 }
 
 void CellKeyspace::log_again(std::string_view key) {
@@ -799,7 +809,7 @@ void CellKeyspace::prepare_put(std::string_view key, std::string_view record, in
     const KeyRef at = ref(key);
     OpenedCell& opened = open(at, page_owner(ValueType::list, record)->collection);
     const CellView head = CellView::of_valid(bytes_of(at));
-    opened.write(out_, patch_, head, stamp(head.bytes()), record, expire_at_ms);
+    opened.write(out_, patch_, head, stamp(at, head.bytes()), record, expire_at_ms);
     (void)whole_if_shrunk(opened.pages().all);  // loads the pages that store_head() will read
     opened.keep_for_next_write(out_, patch_);
 }
@@ -810,7 +820,7 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     head.keep_digest();
     OpenedCell& opened = open(key, page_owner(ValueType::list, record)->collection);
     if (is_increment(intent.kind)) opened.mark_increment();
-    WriteStamp write = stamp(head.bytes());
+    WriteStamp write = stamp(key, head.bytes());
     set_intent(write, intent, run_, key.shard());
     const CellView next = opened.write(out_, patch_, head, write, record, expire_at_ms);
     store_head(key, opened.pages().all, head, next);

@@ -130,6 +130,8 @@ class CellKeyspace final : public StoreKeyspace {
     bool trim(std::string_view key, std::span<const OthersCell> others, const EndedBefore& ended);
     /// This node's copy goes without a word (CellStore::forget).
     void forget(std::string_view key);
+    /// Sends the key's cell, which must exist, along with the command's changes. One in pages is left to repair.
+    void replicate_again(std::string_view key);
     /// Writes the key's cell to the log once more: the copy there has rotted.
     void log_again(std::string_view key);
     /// Deletes a shard's keys of the running command's level, in one database or in all. The shard is locked
@@ -137,7 +139,7 @@ class CellKeyspace final : public StoreKeyspace {
     /// is being switched.
     void flush_shard(ShardId shard, std::optional<DbId> db);
 
-    /// If set, writes get their dots from this actor and the stamps after this one, and not from the node's.
+    /// If set, writes get their dots from the entry that it names, after its stamp (repl/cell/reserved_dot.h).
     std::optional<WriteStamp> given_stamp;
 
   private:
@@ -172,7 +174,7 @@ class CellKeyspace final : public StoreKeyspace {
     void note_write(const KeyRef& key, const CellView& after);
     bool hidden(const CellView& view) const;
     /// For a write that follows `old`, above all that was ever stamped there.
-    WriteStamp stamp(std::string_view old);
+    WriteStamp stamp(const KeyRef& key, std::string_view old);
     bool decides_alone(ShardId shard) const;
 
     void note_long_context(const KeyRef& key, std::string_view cell);

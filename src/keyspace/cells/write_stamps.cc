@@ -16,18 +16,20 @@ const BlindWrite* blindness_over(const RunningCommand& run, std::string_view old
 
 }  // namespace
 
-WriteStamp next_write_stamp(const RunningCommand& run, std::string_view old) {
+WriteStamp next_write_stamp(const RunningCommand& run, const KeyRef& key, std::string_view old) {
     ClusterCore& cluster = run.cells->cluster();
     // A floor is older than the horizon, unless clocks were set back: what is born below it has ended.
     if (const Stamp floor = floor_of(old); __builtin_expect(floor != 0, 0))
         cluster.stamps.observe(floor, stamp_ms(floor) + 1);
+    const Stamp stamp = cluster.stamps.next(run.now_ms);
     return {.actor = cluster.actor,
-            .stamp = cluster.stamps.next(run.now_ms),
+            .stamp = stamp,
             .blind = run.blind ? blindness_over(run, old) : nullptr,
             .split_began = split_began(run),
             .pushes_to_front = run.pushes_to_front,
             .may_name_places =
-                !run.is_linearizable && cluster.members_read_origins.load(std::memory_order_relaxed)};
+                !run.is_linearizable && cluster.members_read_origins.load(std::memory_order_relaxed),
+            .least_continued = cluster.cells[key.shard()].reservations.admit_write(key.hash, stamp)};
 }
 
 void set_intent(WriteStamp& stamp, const WriteIntent& intent, const RunningCommand& run, ShardId shard) {

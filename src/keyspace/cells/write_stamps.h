@@ -13,7 +13,7 @@
 namespace torc {
 
 /// For a write that follows the cell `old`. The stamp is above all that were ever issued there.
-WriteStamp next_write_stamp(const RunningCommand& run, std::string_view old);
+WriteStamp next_write_stamp(const RunningCommand& run, const KeyRef& key, std::string_view old);
 /// Gives the write to a key of this shard its intent, or the nearest one that all members understand.
 void set_intent(WriteStamp& stamp, const WriteIntent& intent, const RunningCommand& run, ShardId shard);
 

@@ -32,6 +32,7 @@
 #include "keyspace/cluster_state/key_placement.h"
 #include "keyspace/cluster_state/loop_activity.h"
 #include "keyspace/cluster_state/lost_records.h"
+#include "keyspace/cluster_state/open_reservations.h"
 #include "keyspace/cluster_state/pinned_copies.h"
 #include "keyspace/cluster_state/read_leases.h"
 #include "keyspace/cluster_state/script_kills.h"
@@ -146,6 +147,7 @@ struct ShardCells {
     std::atomic<int64_t> tombstone_bytes{0};   // of `bytes`
     std::atomic<int64_t> foreign_since_ms{0};  // since when there has been data of a shard that isn't ours
     std::atomic<Stamp> replica_lost{0};        // see WriteStamp; set by control/peers/split_watch.h
+    OpenReservations reservations;             // under the shard's lock
     DatabaseSizes by_db;
     std::array<std::atomic<int64_t>, kSlotsPerShard> slot_keys{};  // `keys`, by slot % kSlotsPerShard
 };

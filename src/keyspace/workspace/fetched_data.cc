@@ -1,5 +1,6 @@
 #include "keyspace/workspace/fetched_data.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "cluster/wire/slots.h"
@@ -61,6 +62,11 @@ uint64_t FetchedData::digest_of(std::string_view name) const {
     return version == versions_.end() ? 0 : version->second.digest;
 }
 
+std::string_view FetchedData::dot_of(std::string_view name) const {
+    const auto key = keys_.find(name);
+    return key == keys_.end() ? std::string_view() : key->second.dot;
+}
+
 std::optional<std::string_view> FetchedData::first_wanted_key() const {
     for (const auto& [shard, wants] : wants_)
         if (!wants.keys.empty()) return wants.keys.begin()->first;
@@ -68,21 +74,54 @@ std::optional<std::string_view> FetchedData::first_wanted_key() const {
 }
 
 std::vector<ShardStep> FetchedData::take_steps(StepKind kind) {
-    std::vector<ShardStep> steps;
-    wanted_count_ = 0;
-    for (auto& [shard, wants] : std::exchange(wants_, {})) {
-        ShardStep& step = steps.emplace_back(kind, shard);
-        step.listings.assign(wants.listings.begin(), wants.listings.end());
-        size_t room = kMaxPagesPerStep;
-        for (auto& [name, wanted] : wants.keys) {
-            StepKey key{name, wanted.wants_cell, {}, std::exchange(wanted.expected, std::nullopt)};
-            for (; room != 0 && !wanted.pages.empty(); --room)
-                key.pages.push_back(wanted.pages.extract(wanted.pages.begin()).value());
-            if (!wanted.pages.empty()) want(name) = std::move(wanted);
-            step.keys.push_back(std::move(key));
-        }
+    const auto is_fetched = [this](const std::string& name) { return keys_.contains(name); };
+    if (std::vector<ShardStep> steps = take_steps(kind, false); !steps.empty()) {
+        needs_validation_ = std::ranges::any_of(unlocked_, is_fetched);
+        return steps;
     }
+    if (std::vector<ShardStep> steps = take_steps(StepKind::read, true); !steps.empty()) {
+        needs_validation_ = steps.front().keys.size() != unlocked_.size();  // one step reads at one moment
+        return steps;
+    }
+    needs_validation_ = false;
+    return validation_of_unlocked_keys();
+}
+
+std::vector<ShardStep> FetchedData::take_steps(StepKind kind, bool of_unlocked_keys) {
+    std::vector<ShardStep> steps;
+    steps.reserve(wants_.size());
+    for (auto& [shard, wants] : wants_) {
+        ShardStep step{kind, shard};
+        step.listings.assign(wants.listings.begin(), wants.listings.end());
+        wanted_count_ -= std::exchange(wants.listings, {}).size();
+        size_t room = kMaxPagesPerStep;
+        for (auto at = wants.keys.begin(); at != wants.keys.end();) {
+            auto& [name, wanted] = *at;
+            if (is_unlocked(name) == of_unlocked_keys) {
+                StepKey& key = step.keys.emplace_back(name, wanted.wants_cell);
+                key.expected = std::exchange(wanted.expected, std::nullopt);
+                for (; room != 0 && !wanted.pages.empty(); --room)
+                    key.pages.push_back(wanted.pages.extract(wanted.pages.begin()).value());
+                wanted_count_ -= key.pages.size() + (wanted.pages.empty() ? 1 : 0);
+                if (wanted.pages.empty()) {
+                    at = wants.keys.erase(at);
+                    continue;
+                }
+            }
+            ++at;
+        }
+        if (!step.keys.empty() || !step.listings.empty()) steps.push_back(std::move(step));
+    }
+    std::erase_if(wants_, [](const auto& of_shard) { return of_shard.second.keys.empty(); });
     return steps;
+}
+
+std::vector<ShardStep> FetchedData::validation_of_unlocked_keys() const {
+    std::vector<StepKey> keys;
+    for (const std::string& name : unlocked_)
+        if (const auto key = keys_.find(name); key != keys_.end())
+            keys.push_back({.name = name, .expected = key->second.version});
+    return steps_by_shard(StepKind::validate, std::move(keys));
 }
 
 bool FetchedData::add(const ShardStep& step, StepReply reply) {
@@ -108,7 +147,7 @@ bool FetchedData::add_cell(const std::string& name, FetchedCell fetched, uint64_
     Key& key = place->second;
     if (is_new) {
         bytes_ += kBytesPerFetchedKey + name.size() + fetched.cell.size();
-        key = {fetched.version, std::move(fetched.cell)};
+        key = {.version = fetched.version, .cell = std::move(fetched.cell), .dot = std::move(fetched.dot)};
     } else if (key.cell != fetched.cell) {
         return false;
     }

@@ -170,6 +170,9 @@ CommitRecord changes_of(Workspace& workspace, bool wakes) {
             out.u64(workspace.fetched().digest_of(name));
             out.string(std::exchange(key.commands, {}));
         }
+        const auto dot_of = [&](const std::string& name) { return workspace.fetched().dot_of(name); };
+        if (!std::ranges::all_of(names, &std::string_view::empty, dot_of))
+            for (const std::string& name : names) out.string(dot_of(name));
         if (!names.empty()) record.push_back({shard, std::move(names), out.take()});
     }
     return record;
@@ -186,6 +189,8 @@ std::optional<DecodedChanges> decode_changes(std::string_view payload, size_t ke
                 word = commands.string(commands.left());
         if (!commands.ok()) in.fail();
     }
+    if (in.left() != 0)
+        for (DecodedChanges::OfKey& key : changes.keys) key.dot = in.string(in.left());
     return in.finish(std::move(changes));
 }
 

@@ -2,6 +2,7 @@
 // the transaction ran, so they have the same result there, and cost no more than they change.
 //
 //   a shard's payload   [time 8][wakes 1], then for each key [digest 8][its commands, behind their length]
+//                       and, if the attempt has reserved dots, for each key [its dot, behind the length]
 //   a command           the number of its words, then each word behind its length
 //
 // Thread rule: that of the workspace.
@@ -27,6 +28,7 @@ struct DecodedChanges {
     struct OfKey {
         uint64_t digest = 0;  // of the cell that the transaction read; 0: the key had no value
         std::vector<std::vector<std::string_view>> commands = {};
+        std::string_view dot = {};  // repl/cell/reserved_dot.h; empty if none is reserved
     };
     int64_t time_ms = 0;
     bool wakes = true;

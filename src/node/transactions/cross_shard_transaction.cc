@@ -3,7 +3,6 @@
 #include "base/cluster_errors.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/blocking.h"
-#include "commands/db_argument.h"
 #include "keyspace/cells/flush_mark.h"
 #include "keyspace/cluster_state/transaction_state.h"
 #include "keyspace/key_refused.h"
@@ -68,6 +67,7 @@ CrossShardTransaction::CrossShardTransaction(ExecutorParts& parts, const RouteIn
       lock_free_tries_(
           may_wait_for_elements(spec_) || !holds_for_any(client_, spec_, needs_locks) ? kLockFreeTries : 0),
       began_ms_(port_->now_ms()) {
+    locks_all_keys_ = lock_free_tries_ != 0;  // it locks only after it has failed without
     parts_.transactions[client_.state->id] = this;
     ++parts_.peers.cluster.transactions->counters.running;
 }
@@ -88,8 +88,10 @@ auto CrossShardTransaction::while_alive(Handle handle) {
 /// Any phase but these two ends the attempt.
 void CrossShardTransaction::enter(Phase phase) {
     phase_ = phase;
-    if (phase != Phase::awaiting_steps && phase != Phase::runnable && try_.attempt != nullptr)
-        std::exchange(try_.attempt, nullptr)->abort();
+    if (phase != Phase::awaiting_steps && phase != Phase::runnable) {
+        if (try_.attempt != nullptr) std::exchange(try_.attempt, nullptr)->abort();
+        place_.reset();
+    }
     if (phase != Phase::awaiting_steps) client_.handle->wake();
 }
 
@@ -101,6 +103,7 @@ Outcome CrossShardTransaction::resume(const Prepared& command) {
     const Args args = blocked_ ? blocked_->args() : words_of(parts_.worker, command);
     if (phase_ == Phase::blocked && is_due()) wake_up();
     if (phase_ == Phase::starting) start(args);
+    if (phase_ == Phase::queued) wait_for_turn();
     if (phase_ == Phase::runnable && !run(args)) return Outcome::again;
     if (phase_ == Phase::finished) return reply(command);
     client_.pause = Pause::retry;
@@ -109,7 +112,9 @@ Outcome CrossShardTransaction::resume(const Prepared& command) {
 
 void CrossShardTransaction::on_timer() {
     constexpr int64_t kSlowMs = 500;
-    if (phase_ == Phase::starting || (phase_ == Phase::blocked && is_due())) client_.handle->wake();
+    if (phase_ == Phase::starting || (phase_ == Phase::blocked && is_due()) ||
+        (phase_ == Phase::queued && port_->now_ms() - began_ms_ > kMaxConflictMs))
+        client_.handle->wake();
     // The node that has forwarded the command must wait for it, and not time out.
     if (client_.cluster.request.deadline_ms != 0 && port_->now_ms() - began_ms_ > kSlowMs)
         parts_.peers.cluster.loops.note_waiting_forwards();
@@ -138,54 +143,83 @@ void CrossShardTransaction::start(Args args) {
     try_.ring = parts_.peers.plans.topology().ring;
     repeated_.begin_attempt();
     want_first_keys(args, earlier.fetched);
-    try_.fetched.wanted() != 0 ? fetch() : void(phase_ = Phase::runnable);
+    try_.declared_shards = try_.fetched.wanted_shards();
+    if (try_.fetched.wanted() == 0) return void(phase_ = Phase::runnable);
+    const auto conflicts_for_ms =
+        contested_since_ms_.transform([this](int64_t since_ms) { return port_->now_ms() - since_ms; });
+    if (lock_free_tries_ != 0 || !parts_.gate.is_needed(try_.declared_shards, conflicts_for_ms))
+        return fetch_first();
+    place_.emplace(parts_.gate, [handle = client_.handle] { handle->wake(); });
+    phase_ = Phase::queued;
 }
 
 void CrossShardTransaction::want_first_keys(Args args, const FetchedData& earlier) {
-    const DatabaseNumbers& databases = try_.ring->state().databases;
-    const Colocation& colocation = try_.ring->state().colocation;
     const auto want = [&](std::string_view name) {
         (void)try_.fetched.find_or_want(name);
         if (const auto known = earlier.keys().find(name); known != earlier.keys().end())
             for (const auto& [page, bytes] : known->second.pages) try_.fetched.want_page(name, page);
     };
-    const auto want_declared = [&](const CommandSpec& spec, Args words) {
-        for (const KeyPosition& key : parts_.rules.key_positions(spec, words))
-            colocation.for_each_name(databases.stored(selected_db(*client_.state)),
-                                     words[static_cast<size_t>(key.index)], want);
-    };
+    const DeclaredKeys declared(parts_, client_, spec_, args, try_.ring->state());
     if (lock_free_tries_ == 0 && !used_keys_.empty())
         std::ranges::for_each(used_keys_, want);
     else
-        want_declared(spec_, args);
-    for (const QueuedCommand& queued : client_.state->queue) {
-        if (selects_database(*queued.spec)) break;  // the first run finds the others
-        want_declared(*queued.spec, std::vector<std::string_view>(queued.words.begin(), queued.words.end()));
-    }
-    if (watched_ != nullptr)
-        for (const auto& [key, by_slot] : watched_->versions)
-            for (const auto& [slot, version] : by_slot)
-                try_.fetched.want_unchanged(CellName(databases.stored(key.first), key.second, slot).view(),
-                                            version);
+        declared.for_each(want);
+    DeclaredKeys::Names unlocked;
+    if (!locks_all_keys_ && parts_.has_step_options()) unlocked = declared.only_read();
+    if (watched_ != nullptr) want_watched_keys(unlocked);
+    try_.fetched.leave_unlocked(std::move(unlocked));
     if (!contested_) return;
     for (const StepKey& key : contested_->keys) want(key.name);
     for (const ListingRequest& request : contested_->listings)
         (void)try_.fetched.find_or_want(contested_->shard, request);
 }
 
-void CrossShardTransaction::fetch() {
-    if (try_.attempt == nullptr) {
-        const auto key = try_.fetched.first_wanted_key();
-        try_.is_linearizable =
-            key ? is_linearizable_cell(*try_.ring, *key) : has_only_linearizable_cells(*try_.ring);
-        try_.attempt = parts_.begin_attempt(port_, {.age = age_,
-                                                    .is_linearizable = *try_.is_linearizable,
-                                                    .expects_conflict = contested_.has_value()});
+void CrossShardTransaction::want_watched_keys(DeclaredKeys::Names& unlocked) {
+    for (const auto& [key, by_slot] : watched_->versions) {
+        for (const auto& [slot, version] : by_slot) {
+            const CellName name(try_.ring->state().databases.stored(key.first), key.second, slot);
+            try_.fetched.want_unchanged(name.view(), version);
+            unlocked.erase(std::string(name.view()));
+        }
     }
+}
+
+void CrossShardTransaction::wait_for_turn() {
+    if (place_->is_first())
+        fetch_first();
+    else if (port_->now_ms() - began_ms_ > kMaxConflictMs)
+        refuse(kTooManyConflicts);
+}
+
+/// Begins the attempt. It holds nothing yet, so it can wait for the gate, or for a key that it will only
+/// read.
+void CrossShardTransaction::fetch_first() {
+    const auto key = try_.fetched.first_wanted_key();
+    const bool is_linearizable =
+        key ? is_linearizable_cell(*try_.ring, *key) : has_only_linearizable_cells(*try_.ring);
+    const bool takes_gate = place_ && parts_.may_lock_gate(is_linearizable ? Consistency::quorum : level_);
+    try_.is_linearizable = is_linearizable;
+    try_.attempt = parts_.begin_attempt(port_, {.age = takes_gate ? Gate::age_of_holder(age_) : age_,
+                                                .is_linearizable = is_linearizable,
+                                                .expects_conflict = contested_.has_value()});
+    if (takes_gate) {
+        contested_.reset();
+        return send_round({{.kind = StepKind::lock, .shard = Gate::kShard, .takes_gate = true}},
+                          Phase::runnable);
+    }
+    if (!contested_ || contested_->kind == StepKind::lock) return fetch();
+    ShardStep wait{StepKind::read, contested_->shard};
+    for (const StepKey& read : contested_->keys) wait.keys.push_back({read.name});
+    contested_.reset();
+    send_round({std::move(wait)}, Phase::runnable);
+}
+
+void CrossShardTransaction::fetch() {
+    if (try_.attempt == nullptr) return fetch_first();
     std::vector<ShardStep> steps =
         try_.fetched.take_steps(lock_free_tries_ != 0 ? StepKind::read : StepKind::lock);
     if (yields_to_waiters())
-        for (ShardStep& step : steps) step.yields_to_waiters = true;
+        for (ShardStep& step : steps) step.yields_to_waiters = step.kind == StepKind::lock;
     if (const std::optional<ShardStep> first = std::exchange(contested_, std::nullopt))
         std::ranges::stable_partition(steps,
                                       [&](const ShardStep& step) { return step.shard == first->shard; });
@@ -208,6 +242,7 @@ void CrossShardTransaction::send_round(std::vector<ShardStep> steps, Phase next)
     };
     const auto on_end = [this, next](std::optional<TransactionAttempt::Failure> failure) {
         if (failure) return on_failure(std::move(*failure));
+        locks_all_keys_ |= try_.is_stale;
         if (try_.is_stale) return retry_after_conflict();
         if (next == Phase::finished) publish_result(parts_.worker, *result_);
         try_.fetched.wanted() != 0 ? fetch() : enter(next);
@@ -254,9 +289,12 @@ void CrossShardTransaction::conclude(Args args, const Workspace& workspace, Comm
     if (ring.next_swap || ring.databases != try_.ring->state().databases ||
         ring.colocation != try_.ring->state().colocation)
         return retry_after_conflict();  // the keys may have other names by now
-    if (!std::exchange(is_sampled_, true)) sample_transaction(parts_, try_.fetched, watched_.get());
-    if (!record.empty() && lock_free_tries_ != 0) {
+    const bool finds_keys = DeclaredKeys(parts_, client_, spec_, args, ring).note_run(try_.fetched, record);
+    if (!std::exchange(is_sampled_, true))
+        sample_transaction(parts_, try_.fetched, watched_.get(), finds_keys);
+    if (lacks_locks(record)) {
         lock_free_tries_ = 0;
+        locks_all_keys_ = true;
         return enter(Phase::starting);
     }
     if (const std::string why = refusal_of(args, record); !why.empty()) return refuse(why);
@@ -269,9 +307,18 @@ void CrossShardTransaction::conclude(Args args, const Workspace& workspace, Comm
         mark_flushes(parts_.worker, workspace);
         return commit(std::move(record));
     }
-    if (try_.attempt != nullptr) return send_round(try_.fetched.validation_steps(), Phase::finished);
+    if (try_.attempt != nullptr && lock_free_tries_ != 0)
+        return send_round(try_.fetched.validation_steps(), Phase::finished);
     publish_result(parts_.worker, *result_);
     enter(Phase::finished);
+}
+
+bool CrossShardTransaction::lacks_locks(const CommitRecord& record) const {
+    const auto is_unlocked = [this](const std::string& name) {
+        return lock_free_tries_ != 0 || try_.fetched.is_unlocked(name);
+    };
+    return std::ranges::any_of(
+        record, [&](const ShardChanges& changes) { return std::ranges::any_of(changes.keys, is_unlocked); });
 }
 
 std::string CrossShardTransaction::refusal_of(Args args, const CommitRecord& record) const {
@@ -323,10 +370,15 @@ void CrossShardTransaction::on_failure(TransactionAttempt::Failure failure) {
         return finish_with(client_.unblocked_reply(Unblock::timeout));  // a watched key has changed
     if (status != StepStatus::changed && status != StepStatus::conflict)
         return retry_after_error(failure.reply.text);
-    if (failure.step.kind == StepKind::lock) {
-        contested_ = std::move(failure.step);
+    if (status == StepStatus::changed) {
+        locks_all_keys_ = true;
+    } else if (failure.step.kind == StepKind::lock) {
+        if (!contested_since_ms_) contested_since_ms_ = port_->now_ms();
+        if (!place_) parts_.gate.note_conflict(try_.declared_shards);
         parts_.note_conflict();
     }
+    // A reader that took a lock here would make the other readers of that key do the same, without end.
+    if (status == StepStatus::conflict && lock_free_tries_ == 0) contested_ = std::move(failure.step);
     retry_after_conflict();
 }
 
@@ -417,6 +469,7 @@ void CrossShardTransaction::wake_up() {
         return finish_with(client_.unblocked_reply(status.requested()));
     lock_free_tries_ = kLockFreeTries;
     began_ms_ = port_->now_ms();
+    contested_since_ms_.reset();
     failing_since_ms_.reset();
     phase_ = Phase::starting;
 }

@@ -1,12 +1,13 @@
 // Runs one command, transaction or script on keys of any shards (docs/internals/transactions.md). It makes
 // attempts (transaction/attempt.h) until one commits, and the client sees only that one.
 //
-//   start -> fetch -> run in a workspace -> commit -> reply
-//     ^        ^________/        |            |
-//     |         misses           | blocks     |
-//     |__________________________|____________| conflict or failure
+//   start -> (gate) -> fetch -> run in a workspace -> commit -> reply
+//     ^                  ^________/        |            |
+//     |                   misses           | blocks     |
+//     |____________________________________|____________| conflict or failure
 //
-// A command that only reads takes no locks at first: it checks afterwards that its keys haven't changed.
+// A command that only reads takes no locks at first: it checks afterwards that its keys haven't changed. One
+// that writes leaves the keys that it only reads unlocked at first.
 //
 // Thread rule: the worker's thread. It belongs to its client, and must be in a shared_ptr.
 #pragma once
@@ -14,6 +15,7 @@
 #include "node/local/clients/cross_shard_command.h"
 #include "node/local/dispatch/workspace_run.h"
 #include "node/transactions/blocked_command.h"
+#include "node/transactions/declared_keys.h"
 #include "node/transactions/watched_keys.h"
 #include "transaction/attempt.h"
 
@@ -39,7 +41,7 @@ class CrossShardTransaction final : public CrossShardCommand,
     void on_timer();
 
   private:
-    enum class Phase : uint8_t { starting, awaiting_steps, runnable, blocked, finished };
+    enum class Phase : uint8_t { starting, queued, awaiting_steps, runnable, blocked, finished };
 
     /// The state of one attempt.
     struct Try {
@@ -47,6 +49,7 @@ class CrossShardTransaction final : public CrossShardCommand,
         std::shared_ptr<TransactionAttempt> attempt;  // null until the first fetch
         FetchedData fetched;
         std::optional<bool> is_linearizable;
+        size_t declared_shards = 0;
         int64_t time_ms = 0;
         uint64_t seed = 0;
         unsigned runs = 0;
@@ -60,11 +63,15 @@ class CrossShardTransaction final : public CrossShardCommand,
 
     void start(Args args);
     void want_first_keys(Args args, const FetchedData& earlier);
+    void want_watched_keys(DeclaredKeys::Names& unlocked);
+    void wait_for_turn();
+    void fetch_first();
     void fetch();
     void send_round(std::vector<ShardStep> steps, Phase next);
     bool run(Args args);
     unsigned max_runs() const;
     void conclude(Args args, const Workspace& workspace, CommitRecord record);
+    bool lacks_locks(const CommitRecord& record) const;
     std::string refusal_of(Args args, const CommitRecord& record) const;
     void commit(CommitRecord record);
     void on_commit(CommitOutcome outcome);
@@ -91,12 +98,15 @@ class CrossShardTransaction final : public CrossShardCommand,
     TransactionAge age_;
     Phase phase_ = Phase::starting;
     Try try_;
+    std::optional<Gate::Place> place_;  // while the attempt waits for the gate or has it
 
     // ---- what earlier attempts have found
     unsigned lock_free_tries_ = 0;        // that are left
+    bool locks_all_keys_ = false;         // also those that it only reads
     std::optional<ShardStep> contested_;  // the next attempt waits there before it takes other locks
     std::vector<std::string> used_keys_;  // of a command that may block, which needs no others
-    int64_t began_ms_ = 0;                // monotonic, as is the next
+    int64_t began_ms_ = 0;                // monotonic, as are the next two
+    std::optional<int64_t> contested_since_ms_;
     std::optional<int64_t> failing_since_ms_;
     bool is_sampled_ = false;
     RepeatedReplies repeated_;

@@ -3,8 +3,13 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <ranges>
+
+#include "cluster/wire/bus_features.h"
 #include "keyspace/cluster_state/transaction_state.h"
 #include "node/routing/command_rules.h"
+#include "node/transactions/gate.h"
+#include "node/transactions/script_habits.h"
 #include "node/transactions/step_sender.h"
 #include "transaction/attempt.h"
 
@@ -25,6 +30,8 @@ struct ExecutorParts {
     std::shared_ptr<void> attempt_mark = std::make_shared<bool>();
     /// The next so many attempts take their first lock alone, because recent ones have met conflicts.
     unsigned cautious_attempts = 0;
+    Gate gate = {};
+    ScriptHabits scripts = {};
 
     /// An attempt that gives way wastes its locks. This keeps such attempts rare on contested keys.
     void note_conflict() {
@@ -33,13 +40,19 @@ struct ExecutorParts {
     }
     size_t attempts() const { return static_cast<size_t>(attempt_mark.use_count()) - 1; }
 
-    /// The attempt counts as running on this node from now on. This sets the id, the patience and the
-    /// registration of `terms`.
+    /// False while a member may run a release that doesn't know the options of steps.
+    bool has_step_options() const {
+        return peers.cluster.common_bus_version.load() >= bus_since::kStepOptions;
+    }
+
+    /// The attempt counts as running on this node from now on. This sets the id, the patience, the
+    /// registration and the dots of `terms`.
     std::shared_ptr<TransactionAttempt> begin_attempt(SharedStepPort port, TransactionAttempt::Terms terms) {
         RunningAttempts& running = peers.cluster.transactions->running;
         terms.id = {peers.cluster.self, running.next_number()};
         terms.patience_ms = patience_ms(terms.is_linearizable);
         terms.registration = running.add(terms.id.number, [mark = attempt_mark] {});
+        terms.reserves_dots = !terms.is_linearizable && !terms.moves_keys && has_step_options();
         terms.expects_conflict |= cautious_attempts != 0;
         if (cautious_attempts != 0) --cautious_attempts;
         return std::make_shared<TransactionAttempt>(std::move(port), std::move(terms));
@@ -57,6 +70,15 @@ struct ExecutorParts {
         for (size_t i = 0; i < plan.replicas.size(); ++i)
             if (plan.replicas[i].usable) quorum.count(i);
         return quorum.met();
+    }
+    /// A holder that can't reach one of its shards would keep the gate from all others.
+    bool may_lock_gate(Consistency level) const {
+        const auto is_available = [&](unsigned shard) {
+            return has_quorum(static_cast<ShardId>(shard), level);
+        };
+        return has_step_options() &&
+               (peers.plans.topology().everybody_is_up(peers.cluster.self) ||
+                std::ranges::all_of(std::views::iota(0U, unsigned{kShards}), is_available));
     }
 };
 

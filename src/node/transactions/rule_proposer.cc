@@ -14,7 +14,8 @@ constexpr int64_t kMaxProposalPauseMs = 300'000;
 
 }  // namespace
 
-void sample_transaction(const ExecutorParts& parts, const FetchedData& fetched, const WatchedKeys* watched) {
+void sample_transaction(const ExecutorParts& parts, const FetchedData& fetched, const WatchedKeys* watched,
+                        bool /*finds_keys*/) {
     const Colocation& colocation = parts.peers.plans.ring().state().colocation;
     TransactionSampler& sampler = parts.peers.cluster.transactions->sampler;
     const size_t count = fetched.keys().size() + (watched != nullptr ? watched->versions.size() : 0);

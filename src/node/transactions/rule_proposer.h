@@ -9,8 +9,10 @@
 
 namespace torc {
 
-/// For a transaction that has found all its keys. `watched` may be null.
-void sample_transaction(const ExecutorParts& parts, const FetchedData& fetched, const WatchedKeys* watched);
+/// For a transaction that has found all its keys. `watched` may be null. `finds_keys`: it runs a script that
+/// has used undeclared keys.
+void sample_transaction(const ExecutorParts& parts, const FetchedData& fetched, const WatchedKeys* watched,
+                        bool finds_keys);
 
 class RuleProposer {
   public:

@@ -1,9 +1,7 @@
 #include "node/transactions/step_server.h"
 
-#include <cstdlib>
-
 #include "base/cluster_errors.h"
-#include "base/hashing/hash.h"
+#include "base/mutant.h"
 #include "base/temporary_value.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/call.h"
@@ -18,19 +16,6 @@
 #include "transaction/step_codec.h"
 
 namespace torc {
-namespace {
-
-/// Two leaderless coordinators may both apply a move. With equal dots, their copies merge into one.
-WriteStamp stamp_of_move(const AttemptId& attempt, int64_t time_ms) {
-    return {hash64(std::to_string(attempt.number), attempt.node), static_cast<Stamp>(time_ms) << 16};
-}
-
-/// True for the destination of a move, which had no value when it was locked. The source had one.
-bool is_arrival(const DecodedChanges::OfKey& key) {
-    return key.digest == 0;
-}
-
-}  // namespace
 
 void StepServer::serve(Call& call) {
     const std::optional<ShardStep> step =
@@ -132,6 +117,9 @@ StepReply StepServer::fetch(const Call& call, const ShardStep& step) {
         reply.listings.push_back(reader_.list(step.shard, request));
     if (step.kind == StepKind::lock) {
         reply.status = change_table(call, step).status;
+        for (size_t i = 0; i < step.keys.size() && reply.status == StepStatus::done; ++i)
+            if (step.has_dots && step.keys[i].wants_cell)
+                reply.cells[i].dot = applier_.reserve_dot(step.attempt, step.keys[i].name);
         reply.text = lack_of_room(step.shard);
         reply.least_sequence = worker_.coordinator->least_sequence(step.shard);
     } else if (!step.payload.empty()) {
@@ -203,93 +191,24 @@ StepReply StepServer::apply_or_take_back(Call& call, const ShardStep& step) {
 }
 
 StepReply StepServer::apply(Call& call, const ShardStep& step) {
-    if (step.keys.empty()) return change_table(call, step);
+    if (step.keys.empty()) {
+        // Recovery also releases a lock whose changes another coordinator has applied.
+        if (step.has_dots || mutant("recovery-closes-reservation")) applier_.close_reservations(step);
+        return change_table(call, step);
+    }
     const std::optional<DecodedChanges> changes = decode_changes(step.payload, step.keys.size());
     if (!changes) return {StepStatus::failed, "ERR malformed changes of a transaction"};
     int64_t locked_ms = 0;
     StepReply reply = change_table(call, step, &locked_ms);
     if (reply.status != StepStatus::done)
-        return step.moves_keys && !have_arrived(step, *changes) ? StepReply{StepStatus::partly_applied}
-                                                                : reply;
+        return step.moves_keys && !applier_.have_arrived(step, *changes)
+                   ? StepReply{StepStatus::partly_applied}
+                   : reply;
 
     const bool is_late = !step.is_linearizable && may_have_lapsed(locked_ms, call.now_ms);
-    const TemporaryValue time(worker_.run.now_ms, changes->time_ms);
-    const TemporaryValue never_blocks(call.client.in_multi, true);
-    bool is_exact = true;
-    if (step.moves_keys)
-        is_exact = apply_move(call, step, *changes);
-    else
-        for (size_t i = 0; i < step.keys.size(); ++i)
-            is_exact &= apply_to_key(call, step.keys[i].name, changes->keys[i], is_late);
-    peers_.local.cells().finish();
-    if (step.moves_keys)  // no value has changed for caching clients
-        std::erase_if(worker_.run.news.changes, [](const KeyChange& change) {
-            using enum KeyChange::What;
-            return change.what == added || change.what == changed || change.what == removed;
-        });
-    if (!changes->wakes) worker_.run.ready.clear();
-    if (!is_exact) reply.status = StepStatus::partly_applied;
+    if (!applier_.apply(call, step, *changes, is_late)) reply.status = StepStatus::partly_applied;
+    applier_.close_reservations(step);
     return reply;
-}
-
-/// A move's lock may be missing because it was applied already, or because a power loss has taken it. No
-/// client can have deleted its keys, since their old names are still locked.
-bool StepServer::have_arrived(const ShardStep& step, const DecodedChanges& changes) const {
-    for (size_t i = 0; i < step.keys.size(); ++i)
-        if (is_arrival(changes.keys[i]) && reader_.version_of(step.keys[i].name).digest == 0) return false;
-    return true;
-}
-
-/// Returns false, and deletes nothing, if a key can't be stored.
-bool StepServer::apply_move(const Call& call, const ShardStep& step, const DecodedChanges& changes) {
-    for (const bool arrivals : {true, false}) {
-        const auto stamp = arrivals && !step.is_linearizable
-                               ? std::optional(stamp_of_move(step.attempt, changes.time_ms))
-                               : std::nullopt;
-        for (size_t i = 0; i < step.keys.size(); ++i) {
-            const TemporaryValue given(peers_.local.cells().given_stamp, stamp);
-            if (is_arrival(changes.keys[i]) == arrivals &&
-                !apply_to_key(call, step.keys[i].name, changes.keys[i], false))
-                return false;
-        }
-    }
-    return true;
-}
-
-/// Returns false if a change was left out, as late ones may be (keyspace/workspace/late_changes.h).
-bool StepServer::apply_to_key(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
-                              bool is_late) {
-    CellKeyspace& cells = peers_.local.cells();
-    const bool is_overtaken = is_late && reader_.version_of(name).digest != changes.digest;
-    cells.expire(name);
-    bool is_exact = !is_overtaken;
-    ClusterDatabase database(cells, split_cell_name(name).db, key_slot(name));
-    Buffer output;
-    for (const std::vector<std::string_view>& words : changes.commands) {
-        const CommandSpec* const spec = row_of_change(words);
-        if (spec == nullptr || (is_overtaken && !only_inserts(*spec))) {
-            is_exact = false;
-            continue;
-        }
-        output.clear();
-        ReplyWriter reply(output);
-        Call change{*spec,
-                    words,
-                    database,
-                    call.client,
-                    call.node,
-                    reply,
-                    worker_.run.now_ms,
-                    Workspace::kMaxBytes,
-                    Workspace::kMaxBytes};
-        change.max_entry_bytes = Workspace::kMaxBytes;
-        cells.begin();
-        worker_.run.pages.begin_step();
-        spec->run(change);
-        drop_whole_strings();
-        is_exact &= !output.view().starts_with('-');
-    }
-    return is_exact;
 }
 
 }  // namespace torc

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "keyspace/cells/step_commands.h"
-#include "keyspace/workspace/key_changes.h"
+#include "node/transactions/change_applier.h"
 #include "node/transactions/remote_waits.h"
 #include "node/transactions/shard_reader.h"
 #include "stats/usage_stats.h"
@@ -16,7 +16,7 @@ namespace torc {
 class StepServer final : public StepHost {
   public:
     StepServer(WorkerCore& worker, PeerLayer& peers, RemoteWaits& waits)
-        : worker_(worker), peers_(peers), waits_(waits), reader_(peers.local) {}
+        : worker_(worker), peers_(peers), waits_(waits), reader_(peers.local), applier_(worker, peers) {}
 
     void serve(Call& call) override;
 
@@ -31,15 +31,12 @@ class StepServer final : public StepHost {
     StepReply change_table(const Call& call, const ShardStep& step, int64_t* locked_ms = nullptr);
     StepReply apply_or_take_back(Call& call, const ShardStep& step);
     StepReply apply(Call& call, const ShardStep& step);
-    bool have_arrived(const ShardStep& step, const DecodedChanges& changes) const;
-    bool apply_move(const Call& call, const ShardStep& step, const DecodedChanges& changes);
-    bool apply_to_key(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
-                      bool is_late);
 
     WorkerCore& worker_;
     PeerLayer& peers_;
     RemoteWaits& waits_;
     ShardReader reader_;
+    ChangeApplier applier_;
 };
 
 }  // namespace torc

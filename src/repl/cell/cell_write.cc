@@ -37,19 +37,19 @@ void forget_end_of_key(Cell& cell) {
 Dot issue_dot(Cell& cell, WriteStamp stamp) {
     if (stamp.split_began == 0) forget_end_of_key(cell);
     Dot* present = nullptr;
-    if (cell.own) {
+    if (cell.own || stamp.birth != 0) {
         // Sorted by birth, so the last one is the actor's present one. An entry that claims later stamps than
         // ours isn't ours, whoever sent it.
         for (Dot& entry : cell.context) {
             if (stamp.continues(entry)) present = &entry;
         }
     }
-    cell.own = true;
+    cell.own |= !stamp.is_foreign;
     if (present != nullptr) {
         present->stamp = stamp.stamp;
         return *present;
     }
-    Dot dot{stamp.actor, stamp.stamp, stamp.stamp};
+    Dot dot = stamp.first_dot();
     while (find_entry(cell.context, dot) != nullptr) --dot.birth;  // only a forger was here before
     cell.context.insert(std::ranges::lower_bound(cell.context, dot, entry_before), dot);
     return dot;
@@ -134,7 +134,7 @@ bool takes_additions(const Cell& cell) {
 }
 
 bool may_continue(const PlainCell& old, WriteStamp stamp) {
-    return old.own && old.dot.actor == stamp.actor && old.expiry_stamp < stamp.stamp;
+    return old.own && stamp.continues({old.dot.actor, old.dot.birth, old.expiry_stamp});
 }
 
 bool add(std::string& out, std::string_view old, WriteStamp stamp, const Decimal& amount) {
@@ -205,14 +205,15 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
     int64_t at_ms = stored_expiry(expire_at_ms, stamp);
     if (stamp.blind != nullptr && !stamp.blind->adds) at_ms = expiry_of_overwrite(at_ms);
     const bool is_string = type == ValueType::string;
-    PlainCell plain{.own = true,
-                    .dot = {stamp.actor, stamp.stamp, stamp.stamp},
+    PlainCell plain{.own = !stamp.is_foreign,
+                    .dot = stamp.first_dot(),
                     .expiry_stamp = stamp.stamp,
                     .expire_at_ms = at_ms,
                     .value = value};
     const bool stays_plain = is_string && !stamp.adds_blindly();
     if (stays_plain && old.empty()) return write_plain(out, plain);
     if (const auto present = read_plain(old); stays_plain && present && may_continue(*present, stamp)) {
+        plain.own = true;
         plain.dot.birth = present->dot.birth;
         return write_plain(out, plain);
     }

@@ -50,13 +50,24 @@ struct WriteStamp {
     bool pushes_to_front = false;
     /// All members read the names of list elements (list_places.h).
     bool may_name_places = false;
+    /// No write continues an entry from before this stamp.
+    Stamp least_continued = 0;
+    /// If not 0, the write belongs to the actor's entry with this birth, whatever the copy allows
+    /// (repl/cell/reserved_dot.h).
+    Stamp birth = 0;
+    /// The actor isn't this node's, so the write doesn't make the copy one that may be continued.
+    bool is_foreign = false;
 
     bool adds_blindly() const { return blind != nullptr && blind->adds; }
     /// True if the write may use this entry of the context, in a copy that may be continued.
     bool continues(const Dot& entry) const {
-        return entry.actor == actor && entry.stamp < stamp &&
+        if (entry.actor != actor || entry.stamp >= stamp) return false;
+        if (birth != 0) return entry.birth == birth;
+        return entry.birth >= least_continued &&
                (!is_increment(intent.kind) || entry.birth >= std::max(split_began, least_birth));
     }
+    /// The dot of a write that continues no entry.
+    Dot first_dot() const { return {actor, birth != 0 ? birth : stamp, stamp}; }
 };
 
 }  // namespace torc

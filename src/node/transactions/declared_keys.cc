@@ -1,0 +1,76 @@
+#include "node/transactions/declared_keys.h"
+
+#include "commands/db_argument.h"
+
+namespace torc {
+
+template <class Visit>
+void DeclaredKeys::for_each_command(const Visit& visit) const {
+    visit(spec_, args_);
+    std::vector<std::string_view> words;
+    for (const QueuedCommand& queued : client_.state->queue) {
+        if (selects_database(*queued.spec)) return;
+        words.assign(queued.words.begin(), queued.words.end());
+        visit(*queued.spec, words);
+    }
+}
+
+template <class Visit>
+void DeclaredKeys::for_each_use(const CommandSpec& spec, Args words, const Visit& visit) const {
+    const DbId db = ring_.databases.stored(selected_db(*client_.state));
+    for (size_t number = 0; const KeyPosition& key : parts_.rules.key_positions(spec, words)) {
+        ring_.colocation.for_each_name(db, words[static_cast<size_t>(key.index)],
+                                       [&](std::string_view name) { visit(Use{name, number, key.flags}); });
+        ++number;
+    }
+}
+
+/// Visits each name of each command, and whether that command is expected to write it.
+template <class Visit>
+void DeclaredKeys::for_each_access(const Visit& visit) const {
+    for_each_command([&](const CommandSpec& spec, Args words) {
+        const ScriptHabits::Habit* const habit = runs_lua(spec) ? parts_.scripts.find(spec, words) : nullptr;
+        for_each_use(spec, words, [&](const Use& use) {
+            visit(use.name,
+                  (use.flags & kKeyRO) == 0 && (habit == nullptr || !habit->only_reads(use.number)));
+        });
+    });
+}
+
+void DeclaredKeys::for_each(const std::function<void(std::string_view)>& visit) const {
+    for_each_command([&](const CommandSpec& spec, Args words) {
+        for_each_use(spec, words, [&](const Use& use) { visit(use.name); });
+    });
+}
+
+DeclaredKeys::Names DeclaredKeys::only_read() const {
+    Names names;
+    for_each_access([&](std::string_view name, bool writes) {
+        if (!writes) names.emplace(name);
+    });
+    if (names.empty()) return names;
+    for_each_access([&](std::string_view name, bool writes) {
+        if (const auto read = writes ? names.find(name) : names.end(); read != names.end()) names.erase(read);
+    });
+    return names;
+}
+
+bool DeclaredKeys::note_run(const FetchedData& fetched, const CommitRecord& record) const {
+    if (!holds_for_any(client_, spec_, runs_lua)) return false;
+    Names declared;
+    for_each([&](std::string_view name) { declared.emplace(name); });
+    std::set<std::string_view> written;
+    for (const ShardChanges& changes : record) written.insert(changes.keys.begin(), changes.keys.end());
+    bool finds_keys = false;
+    for_each_command([&](const CommandSpec& spec, Args words) {
+        if (!runs_lua(spec)) return;
+        ScriptHabits::Habit& habit = parts_.scripts.add(spec, words);
+        habit.finds_keys |= fetched.keys().size() > declared.size();
+        finds_keys |= habit.finds_keys;
+        for_each_use(spec, words,
+                     [&](const Use& use) { habit.note_use(use.number, written.contains(use.name)); });
+    });
+    return finds_keys;
+}
+
+}  // namespace torc
