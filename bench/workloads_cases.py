@@ -106,12 +106,17 @@ def fan_out(server: Node, count: int) -> Latency:
     return result_of(publishers)
 
 
-def bullmq(server: Node, count: int, queues: int = 1) -> Latency:
-    """The latency is that of adding a job."""
+def bullmq_words(nodes: Sequence[Node], *numbers: int) -> list[str]:
+    """Installs BullMQ, and returns the command line of bullmq_load.mjs. `numbers` are its arguments after the ports."""
     packages = os.path.join(CLIENT_TESTS, "consumers")
     subprocess.run([os.path.join(CLIENT_TESTS, "install_node_packages"), packages], check=True, stdout=sys.stderr)
-    done = subprocess.run(["node", os.path.join(HERE, "bullmq_load.mjs"), packages, str(server.port), str(count),
-                           str(queues)], check=True, stdout=subprocess.PIPE, timeout=300)
+    ports = ",".join(str(node.port) for node in nodes)
+    return ["node", os.path.join(HERE, "bullmq_load.mjs"), packages, ports, *map(str, numbers)]
+
+
+def bullmq(server: Node, count: int, queues: int = 1) -> Latency:
+    """The latency is that of adding a job."""
+    done = subprocess.run(bullmq_words([server], count, queues), check=True, stdout=subprocess.PIPE, timeout=300)
     return percentiles(json.loads(done.stdout))
 
 
