@@ -33,7 +33,7 @@ void TransactionAttempt::fetch(std::vector<ShardStep> steps, OnFetched on_fetche
 }
 
 void TransactionAttempt::send_round(std::vector<ShardStep> steps, std::function<void()> then) {
-    const auto start = [this](ShardStep step, std::function<void(bool)> finished) {
+    for (ShardStep& step : steps) {
         step.attempt = ref_.id;
         step.is_linearizable = ref_.is_linearizable;
         step.moves_keys = ref_.moves_keys;
@@ -41,7 +41,10 @@ void TransactionAttempt::send_round(std::vector<ShardStep> steps, std::function<
         step.primary = ref_.primary;
         step.extends = step.kind == StepKind::lock && locked_.contains(step.shard);
         step.has_dots = step.kind == StepKind::lock && ref_.has_dots;
-        step.is_under_locks = step.kind != StepKind::lock && has_locks() && !mutant("read-keeps-locks");
+        step.is_under_locks = step.kind < StepKind::lock && has_locks() && !mutant("read-keeps-locks");
+        has_parts_ |= step.kind == StepKind::stage;
+    }
+    const auto start = [this](ShardStep step, std::function<void(bool)> finished) {
         const auto sent = std::make_shared<ShardStep>(std::move(step));
         port_->send(*sent, [this, sent, finished = std::move(finished)](StepReply reply) {
             on_reply(*sent, std::move(reply));
@@ -87,7 +90,8 @@ void TransactionAttempt::commit(CommitRecord record, std::function<void(CommitOu
     unlock({only_read.begin(), only_read.end()});
 
     // A move must end in this attempt: another one could make a second copy of a key's elements.
-    if (locked_.size() > 1 || (ref_.moves_keys && !record.empty()))
+    // Parts take several steps to apply, and an abort between them would leave half a value.
+    if (locked_.size() > 1 || has_parts_ || (ref_.moves_keys && !record.empty()))
         return commit_by_record(std::move(record), std::move(done));
     commit_in_one_step(record.empty() ? ref_.step(StepKind::apply, ref_.primary)
                                       : ref_.apply_step(std::move(record.front())),
@@ -101,6 +105,7 @@ void TransactionAttempt::commit_in_one_step(ShardStep apply, std::function<void(
     deliver_step(port_, std::move(apply), until_ms,
                  [self = shared_from_this(), has_changes, done = std::move(done)](const StepReply& reply,
                                                                                   bool was_in_doubt) {
+                     self->replies_[self->ref_.primary] = reply.text;
                      if (reply.status == StepStatus::done || (!has_changes && mutant("reads-unconfirmed")))
                          return done(CommitOutcome::committed);
                      if (reply.status == StepStatus::partly_applied) return done(CommitOutcome::in_doubt);
@@ -119,6 +124,7 @@ void TransactionAttempt::commit_by_record(CommitRecord record, std::function<voi
                      // A linearizable key stays locked until recovery has applied its change.
                      apply_record(self->port_, self->ref_, std::move(record), self->deadline_ms(),
                                   [self, done = std::move(done)](Applied applied) {
+                                      self->replies_ = std::move(applied.replies);
                                       const bool is_certain =
                                           self->ref_.is_linearizable ? !applied.is_partial : applied.is_exact;
                                       done(is_certain ? CommitOutcome::committed : CommitOutcome::in_doubt);

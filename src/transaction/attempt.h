@@ -49,11 +49,14 @@ class TransactionAttempt : public std::enable_shared_from_this<TransactionAttemp
 
     /// Sends one round of `lock`, `read` or `validate` steps, at most one for each shard. The first lock ever
     /// names the primary shard. The first reply other than `done` aborts the attempt and ends the round.
-    /// Reads after a lock need bus_since::kStepOptions.
+    /// Reads after a lock need bus_since::kStepOptions. So do `read_part` and `stage`, of which a shard may
+    /// get several.
     void fetch(std::vector<ShardStep> steps, OnFetched on_fetched, OnRoundEnd done);
     /// All shards of the record must be locked, and no round may be under way. An empty record confirms that
     /// the locks have held.
     void commit(CommitRecord record, std::function<void(CommitOutcome)> done);
+    /// After `committed`: those of shipped commands, by shard.
+    const std::map<ShardId, std::string>& replies() const { return replies_; }
     /// Frees the locks. No callback follows. It does nothing after commit().
     void abort();
 
@@ -73,6 +76,8 @@ class TransactionAttempt : public std::enable_shared_from_this<TransactionAttemp
     AttemptRef ref_;
     std::set<ShardId> locked_;
     bool is_open_ = true;  // neither aborted nor committing
+    bool has_parts_ = false;
+    std::map<ShardId, std::string> replies_;
     OnFetched on_fetched_;
     OnRoundEnd on_round_end_;
 };

@@ -7,22 +7,21 @@ namespace torc {
 namespace {
 
 void apply_steps(const SharedStepPort& port, std::vector<ShardStep> steps, int64_t deadline_ms,
-                 std::function<void(Applied)> done) {
-    const auto applied = std::make_shared<Applied>();
+                 std::function<void(Applied)> done, Applied so_far = {}) {
+    const auto applied = std::make_shared<Applied>(std::move(so_far));
     const auto start = [port, deadline_ms, applied](ShardStep step, std::function<void(bool)> finished) {
-        const bool has_changes = !step.keys.empty();
-        deliver_step(port, std::move(step), deadline_ms,
-                     [applied, has_changes, finished = std::move(finished)](const StepReply& reply,
-                                                                            bool was_in_doubt) {
-                         applied->is_complete &= !reply.is_failure();
-                         applied->is_exact &=
-                             !has_changes || (reply.status == StepStatus::done && !was_in_doubt);
-                         applied->is_exact &= !reply.was_recovered && !reply.is_failure();
-                         applied->is_partial |= reply.status == StepStatus::partly_applied;
-                         finished(true);
-                     });
+        const auto on_delivered = [applied, shard = step.shard, has_changes = !step.keys.empty(),
+                                   finished = std::move(finished)](StepReply reply, bool was_in_doubt) {
+            applied->is_complete &= !reply.is_failure();
+            applied->is_exact &= !has_changes || (reply.status == StepStatus::done && !was_in_doubt);
+            applied->is_exact &= !reply.was_recovered && !reply.is_failure();
+            applied->is_partial |= reply.status == StepStatus::partly_applied;
+            if (!reply.is_failure() && !reply.text.empty()) applied->replies[shard] = std::move(reply.text);
+            finished(true);
+        };
+        deliver_step(port, std::move(step), deadline_ms, on_delivered);
     };
-    for_each_step(std::move(steps), start, [applied, done = std::move(done)] { done(*applied); });
+    for_each_step(std::move(steps), start, [applied, done = std::move(done)] { done(std::move(*applied)); });
 }
 
 }  // namespace
@@ -42,16 +41,13 @@ void apply_record(const SharedStepPort& port, const AttemptRef& attempt, CommitR
         step = attempt.apply_step(std::move(changes));
     }
     if (mutant("record-dropped-early")) others.swap(last);
-    apply_steps(
-        port, std::move(others), deadline_ms,
-        [port, last = std::move(last), deadline_ms, done = std::move(done)](Applied so_far) mutable {
-            if (!so_far.is_complete) return done(so_far);
-            if (so_far.is_partial && last.front().moves_keys)
-                last.front().keys.clear();  // a key hasn't arrived
-            apply_steps(port, std::move(last), deadline_ms, [so_far, done = std::move(done)](Applied own) {
-                done({own.is_complete, so_far.is_exact && own.is_exact, so_far.is_partial || own.is_partial});
-            });
-        });
+    apply_steps(port, std::move(others), deadline_ms,
+                [port, last = std::move(last), deadline_ms, done = std::move(done)](Applied so_far) mutable {
+                    if (!so_far.is_complete) return done(so_far);
+                    if (so_far.is_partial && last.front().moves_keys)
+                        last.front().keys.clear();  // a key hasn't arrived
+                    apply_steps(port, std::move(last), deadline_ms, std::move(done), std::move(so_far));
+                });
 }
 
 void unlock_shards(const SharedStepPort& port, const AttemptRef& attempt, const std::vector<ShardId>& shards,
@@ -60,13 +56,14 @@ void unlock_shards(const SharedStepPort& port, const AttemptRef& attempt, const 
     steps.reserve(shards.size());
     for (const ShardId shard : shards) steps.push_back(attempt.step(StepKind::apply, shard));
     apply_steps(port, std::move(steps), INT64_MIN,
-                [done = std::move(done)](Applied applied) { done(applied.is_complete); });
+                [done = std::move(done)](const Applied& applied) { done(applied.is_complete); });
 }
 
 void recover_attempt(const SharedStepPort& port, const AttemptRef& attempt, std::vector<ShardId> shards,
                      std::function<void(bool)> done) {
     std::erase(shards, attempt.primary);
-    const auto unlock = [port, attempt, shards = std::move(shards), done = std::move(done)](Applied applied) {
+    const auto unlock = [port, attempt, shards = std::move(shards),
+                         done = std::move(done)](const Applied& applied) {
         applied.is_complete ? unlock_shards(port, attempt, shards, done) : done(false);
     };
     port->send(attempt.step(StepKind::resolve, attempt.primary),

@@ -4,6 +4,8 @@
 // Thread rule: the port's thread.
 #pragma once
 
+#include <map>
+
 #include "transaction/step_port.h"
 
 namespace torc {
@@ -31,6 +33,7 @@ struct Applied {
     bool is_complete = true;  // no shard has the attempt's changes locked any more
     bool is_exact = true;     // each shard has confirmed to this node that it applied all its changes, once
     bool is_partial = false;  // a shard has left out changes
+    std::map<ShardId, std::string> replies = {};  // of shipped commands
 };
 
 /// Applies a committed record: in the other shards first, and then in the primary one, which drops it.

@@ -9,7 +9,8 @@
 namespace torc {
 namespace {
 
-constexpr char kLockField = 'l', kRecordField = 'r', kAbortField = 'a', kRecoveryField = 'v';
+constexpr char kLockField = 'l', kRecordField = 'r', kAbortField = 'a', kRecoveryField = 'v',
+               kPartField = 'p';
 constexpr uint64_t kGateHash = 0;
 
 std::string field_name(char kind, const AttemptId& attempt) {
@@ -17,6 +18,14 @@ std::string field_name(char kind, const AttemptId& attempt) {
     out.u8(static_cast<uint8_t>(kind));
     out.u64(attempt.node);
     out.u64(attempt.number);
+    return out.take();
+}
+
+std::string name_of_part(const AttemptId& attempt, const StagedPart& part) {
+    WireWriter out;
+    out.raw(field_name(kPartField, attempt));
+    out.u64(part.key);
+    out.u64(part.number);
     return out.take();
 }
 
@@ -97,9 +106,35 @@ std::vector<AttemptId> LockTable::leftovers() const {
     return attempts;
 }
 
+std::vector<StagedPart> LockTable::parts_of(const AttemptId& attempt) const {
+    std::vector<StagedPart> parts;
+    fields_.walk([&](const HashField& field) {
+        if (!field.name.starts_with(kPartField)) return;
+        WireReader in(field.name.substr(1));
+        if (AttemptId{in.u64(), in.u64()} == attempt) parts.push_back({in.u64(), in.u64()});
+    });
+    std::ranges::sort(parts);
+    return parts;
+}
+
+std::string LockTable::commands_of(const AttemptId& attempt, const StagedPart& part) const {
+    return std::string(fields_.find(name_of_part(attempt, part)).value_or(HashField{}).value);
+}
+
+bool LockTable::has_parts() const {
+    bool has_found = false;
+    fields_.walk([&](const HashField& field) { has_found |= field.name.starts_with(kPartField); });
+    return has_found;
+}
+
+/// Nobody may see or change a value that has only some of its parts.
+bool LockTable::has_lapsed(const AttemptId& attempt, const IsLapsed& is_lapsed) const {
+    return is_lapsed(attempt) && parts_of(attempt).empty();
+}
+
 bool LockTable::is_locked(std::span<const uint64_t> keys, const IsLapsed& is_lapsed) const {
     return std::ranges::any_of(locks(), [&](const AttemptLock& lock) {
-        return overlap(keys, lock.keys) && !is_lapsed(lock.attempt);
+        return overlap(keys, lock.keys) && !has_lapsed(lock.attempt, is_lapsed);
     });
 }
 
@@ -115,18 +150,18 @@ LockVerdict LockTable::judge(const ShardStep& step, const IsLapsed& is_lapsed) c
     for (const AttemptLock& other : all) {
         if (other.attempt == step.attempt || !(is_full || overlap(keys, other.keys))) continue;
         // The changes of a lapsed lock may still come, and must find their keys.
-        if (is_lapsed(other.attempt) && !step.moves_keys) continue;
+        if (has_lapsed(other.attempt, is_lapsed) && !step.moves_keys) continue;
         if (holds_locks && other.age < step.age && !mutant("nobody-gives-way")) return LockVerdict::give_way;
         verdict = LockVerdict::wait;
     }
     return verdict;
 }
 
-StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
+StepReply LockTable::run(const ShardStep& step, int64_t now_ms, std::vector<StagedPart>* parts) {
     const AttemptId& attempt = step.attempt;
     const bool holds = lock_of(attempt).has_value();
     const bool needs_lock = step.kind == StepKind::commit || step.kind == StepKind::apply ||
-                            step.kind == StepKind::resolve || step.extends;
+                            step.kind == StepKind::resolve || step.kind == StepKind::stage || step.extends;
     StepReply reply{.was_recovered = step.kind == StepKind::apply && has(kRecoveryField, attempt)};
     if (needs_lock && !holds && !(step.kind == StepKind::apply && mutant("applied-without-lock"))) {
         reply.status = refuse_without_lock(step);
@@ -140,21 +175,49 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
         case StepKind::commit:
             put(kRecordField, attempt, step.payload);
             break;
+        case StepKind::stage:
+            fields_.outgrow();  // into pages, or each step would log all parts again
+            fields_.put(name_of_part(attempt, {lock_hash(step.keys.front().name), step.cursor}),
+                        step.payload);
+            has_changed_ = true;
+            break;
         case StepKind::apply:
+            if (parts != nullptr && take_parts(attempt, *parts)) return {.cursor = 1};
             erase(kLockField, attempt);
             erase(kRecordField, attempt);
+            erase_parts(attempt);
             break;
         case StepKind::forget:
             erase(kAbortField, attempt);
             erase(kRecoveryField, attempt);
             if (!holds) erase(kRecordField, attempt);  // a leaderless commit that lost against an abort
+            if (!holds) erase_parts(attempt);
             break;
         case StepKind::read:
         case StepKind::validate:
         case StepKind::end_wait:
+        case StepKind::read_part:
             break;
     }
     return reply;
+}
+
+/// Returns true if it has taken a part that isn't the last of its key.
+bool LockTable::take_parts(const AttemptId& attempt, std::vector<StagedPart>& taken) {
+    taken = parts_of(attempt);
+    const auto early = std::ranges::adjacent_find(taken, {}, &StagedPart::key);
+    const bool has_more = early != taken.end();
+    if (has_more) taken = {*early};
+    for (StagedPart& part : taken) {
+        part.commands = commands_of(attempt, part);
+        has_changed_ |= fields_.erase(name_of_part(attempt, part));
+    }
+    return has_more;
+}
+
+void LockTable::erase_parts(const AttemptId& attempt) {
+    for (const StagedPart& part : parts_of(attempt))
+        has_changed_ |= fields_.erase(name_of_part(attempt, part));
 }
 
 StepStatus LockTable::refuse_without_lock(const ShardStep& step) {

@@ -3,8 +3,10 @@
 //
 //   lock                   it runs. In a shard other than its primary one, it may have committed
 //   lock and record        it has committed (primary shard only)
-//   abort mark             another node has aborted it, and its executor may not know (primary shard only)
-//   recovery mark          another node has found its record, or no lock. It gets no lock any more (likewise)
+//   lock and parts         it stores large values here, which `apply` writes part by part. The lock can't
+//   lapse abort mark             another node has aborted it, and its executor may not know (primary shard
+//   only) recovery mark          another node has found its record, or no lock. It gets no lock any more
+//   (likewise)
 //
 // An attempt commits only with the lock in its primary shard, which outlasts all changes to other shards. So
 // an attempt without that lock has nothing to apply, and the mark keeps it that way.
@@ -35,6 +37,15 @@ struct AttemptLock {
     std::vector<uint64_t> keys = {};  // none: the whole shard
 };
 
+/// The commands that build a part of a key's new value.
+struct StagedPart {
+    uint64_t key = 0;  // its lock_hash()
+    uint64_t number = 0;
+    std::string commands = {};
+
+    friend auto operator<=>(const StagedPart&, const StagedPart&) = default;
+};
+
 enum class LockVerdict : uint8_t { free, wait, give_way };
 
 class LockTable {
@@ -53,19 +64,29 @@ class LockTable {
     /// The attempts that have a field but no lock.
     std::vector<AttemptId> leftovers() const;
 
+    /// The attempt's parts that are left, in order. Their commands are empty.
+    std::vector<StagedPart> parts_of(const AttemptId& attempt) const;
+    std::string commands_of(const AttemptId& attempt, const StagedPart& part) const;
+    /// True if a key may have only some of the parts of its new value.
+    bool has_parts() const;
+
     /// For an ordinary command. No keys stand for the whole shard.
     bool is_locked(std::span<const uint64_t> keys, const IsLapsed& is_lapsed) const;
     /// Wait-die (Rosenkrantz and others 1978): an attempt that holds locks waits only for younger ones.
     LockVerdict judge(const ShardStep& step, const IsLapsed& is_lapsed) const;
 
     /// Changes the table as a step with the verdict `free` demands. The caller applies the changes of an
-    /// `apply` if, and only if, the status is `done`.
-    StepReply run(const ShardStep& step, int64_t now_ms);
+    /// `apply` if, and only if, the status is `done`. It applies `parts` before them, and only these if the
+    /// reply has a cursor. The last part of each key comes with the changes.
+    StepReply run(const ShardStep& step, int64_t now_ms, std::vector<StagedPart>* parts = nullptr);
     /// True if the hash must be stored, and the reply must wait until it is replicated.
     bool has_changed() const { return has_changed_; }
 
   private:
     StepStatus lock(const ShardStep& step, int64_t now_ms);
+    bool take_parts(const AttemptId& attempt, std::vector<StagedPart>& taken);
+    void erase_parts(const AttemptId& attempt);
+    bool has_lapsed(const AttemptId& attempt, const IsLapsed& is_lapsed) const;
     StepReply resolve(const AttemptId& attempt);
     StepStatus refuse_without_lock(const ShardStep& step);
     bool has(char kind, const AttemptId& attempt) const;

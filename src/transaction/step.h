@@ -65,8 +65,11 @@ enum class StepKind : uint8_t {
     resolve,   // aborts the attempt in its primary shard, unless it has committed
     forget,    // removes the marks that `resolve` has left
     end_wait,  // takes a blocked command out of its keys' queues
+    // These two need bus_since::kStepOptions, and have one key.
+    read_part,  // returns commands that build a part of the key's value
+    stage,      // stores such a part under the attempt's lock, for `apply`
 };
-inline constexpr size_t kStepKinds = 8;
+inline constexpr size_t kStepKinds = 10;
 
 struct ShardStep {
     StepKind kind = StepKind::read;
@@ -74,12 +77,15 @@ struct ShardStep {
     bool is_linearizable = false;
     AttemptId attempt = {};
     std::vector<StepKey> keys = {};
-    /// `commit`: the record. `apply`: the changes. `read` and `end_wait`: a blocked command, if any.
+    /// `commit`: the record. `apply`: the changes. `stage`: the part. `read` and `end_wait`: a blocked
+    /// command, if any.
     std::string payload = {};
     std::vector<ListingRequest> listings = {};
     /// The attempt moves keys out of its primary shard, to their new names (docs/internals/colocation.md).
     bool moves_keys = false;
     uint64_t ring_epoch = 0;  // under which the executor has named the keys of a read or lock
+
+    uint64_t cursor = 0;  // `read_part`: where the part begins; `stage`: its number. Both begin with 0
 
     // ---- options, which need bus_since::kStepOptions
     /// `read` and `validate`: the attempt holds locks, so the step gives way as its `lock` would. It has
@@ -136,12 +142,16 @@ struct ShardListing {
 struct StepReply {
     StepStatus status = StepStatus::done;
     /// With `committed`: the record. After a failure: the error. From `lock`: the error that a command gets
-    /// for adding data to this shard, if any.
+    /// for adding data to this shard, if any. From `read_part`: the part. From `apply`: the replies of
+    /// shipped commands.
     std::string text = {};
     std::vector<FetchedCell> cells = {};      // for each key of a read or lock
     std::vector<ShardListing> listings = {};  // for each request
     uint64_t least_sequence = 0;              // from `lock`: of the stream ids that its coordinator makes
     bool was_recovered = false;               // from `apply`: recovery may have applied the record too
+    /// Not 0 if the step must be sent again for the next part: `read_part` with this cursor, `apply` as it
+    /// is.
+    uint64_t cursor = 0;
 
     bool is_failure() const { return status >= StepStatus::failed; }
 };

@@ -81,6 +81,7 @@ std::string encode_step(const ShardStep& step) {
         out.u8(step.yields_to_waiters ? 1 : 0);
         out.u8(step.is_first_lock ? 1 : 0);
     }
+    if (step.kind >= StepKind::read_part) out.varint(step.cursor);
     for (const StepKey& key : step.keys) {
         out.u8(key.wants_cell ? 1 : 0);
         write_list(out, key.pages, [&](uint32_t page) { out.varint(page); });
@@ -108,6 +109,10 @@ std::optional<ShardStep> decode_step(std::string_view bytes, std::span<const std
         step.extends = in.flag();
         step.yields_to_waiters = in.flag();
         step.is_first_lock = in.flag();
+    }
+    if (step.kind >= StepKind::read_part) {
+        step.cursor = in.varint();
+        if (names.size() != 1) in.fail();
     }
     for (const std::string_view name : names) {
         StepKey& key = step.keys.emplace_back(std::string(name), in.flag());
@@ -147,6 +152,7 @@ std::string encode_step_reply(const StepReply& reply) {
     out.u8(reply.was_recovered ? 1 : 0);
     if (std::ranges::any_of(reply.cells, [](const FetchedCell& fetched) { return !fetched.dot.empty(); }))
         for (const FetchedCell& fetched : reply.cells) out.string(fetched.dot);
+    if (reply.cursor != 0) out.varint(reply.cursor);  // such a reply has no cells
     return out.take();
 }
 
@@ -170,6 +176,7 @@ std::optional<StepReply> decode_step_reply(std::string_view bytes) {
     reply.was_recovered = in.flag();
     if (in.left() != 0)
         for (FetchedCell& fetched : reply.cells) fetched.dot = in.string(in.left());
+    if (in.left() != 0) reply.cursor = in.varint();
     return in.finish(std::move(reply));
 }
 

@@ -26,11 +26,18 @@ class StepPort {
 
 using SharedStepPort = std::shared_ptr<StepPort>;
 
-/// Sends the step again after each failure, until the deadline. `was_in_doubt` says that a try which failed
-/// may have run.
+/// Sends the step again after each failure, until the deadline. An `apply` is also sent again while it has
+/// parts left, which moves the deadline. `was_in_doubt` says that a try which failed may have run.
 using OnDelivered = std::function<void(StepReply last, bool was_in_doubt)>;
 void deliver_step(const SharedStepPort& port, ShardStep step, int64_t deadline_ms, OnDelivered done);
 
+/// True if the step seldom waits for long, and its coordinator takes the next one before it has the replicas'
+/// answers. So an attempt's steps of this kind may queue there behind each other.
+inline bool is_pipelined(const ShardStep& step) {
+    return !step.is_linearizable && (step.kind == StepKind::lock || step.kind == StepKind::apply);
+}
+
+/// Small steps that are pipelined count an eighth.
 inline constexpr size_t kMaxStepsInFlight = 128;
 
 /// Calls `start` for each step, with at most kMaxStepsInFlight unfinished, and `done` after the last has

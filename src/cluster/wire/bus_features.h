@@ -68,7 +68,7 @@ enum : uint16_t {
     kDeadlineTime = 11,       // deadlines and promises in deadline time
     kEventChoices = 11,       // events: the count of choices
     kProvisional = 11,        // provisional rings
-    kStepOptions = 11,        // steps that read under locks, take the gate, or reserve dots
+    kStepOptions = 11,        // steps with options, reserved dots, shipped commands or parts of values
     kBulkRepair = 11,         // exchanges with sizes, streams and keys outside tables, or for a handoff
 };
 }  // namespace bus_since

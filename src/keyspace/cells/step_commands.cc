@@ -68,7 +68,8 @@ const CommandSpec kPingAttemptCommand = {"torc.step.ping",      2, kInternal | k
 const CommandSpec kSyncLogCommand = {"torc.step.sync", 1, kInternal, 0, {}, step_commands_cc::sync};
 
 const CommandSpec& command_of_step(StepKind kind) {
-    if (kind == StepKind::read || kind == StepKind::end_wait) return step_commands_cc::kRead;
+    if (kind == StepKind::read || kind == StepKind::end_wait || kind == StepKind::read_part)
+        return step_commands_cc::kRead;
     if (kind == StepKind::validate) return step_commands_cc::kValidate;
     return kind == StepKind::resolve ? step_commands_cc::kResolve : step_commands_cc::kChange;
 }

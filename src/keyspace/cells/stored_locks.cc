@@ -50,6 +50,11 @@ bool StoredLocks::is_locked(std::span<const uint64_t> keys) const {
            is_locked;
 }
 
+bool StoredLocks::has_parts() const {
+    bool has_parts = false;
+    return !read([&](const LockTable& table) { has_parts = table.has_parts(); }) || has_parts;
+}
+
 LockVerdict StoredLocks::judge(const ShardStep& step) const {
     LockVerdict verdict = LockVerdict::free;
     return read([&](const LockTable& table) { verdict = table.judge(step, lapse_rule()); })

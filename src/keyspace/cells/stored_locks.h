@@ -25,6 +25,7 @@ class StoredLocks {
 
     /// As those of LockTable. A damaged table locks all keys.
     bool is_locked(std::span<const uint64_t> keys) const;
+    bool has_parts() const;
     LockVerdict judge(const ShardStep& step) const;
 
   private:

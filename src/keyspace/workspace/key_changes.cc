@@ -16,11 +16,9 @@ namespace torc {
 namespace {
 
 void append_key_command(Workspace& workspace, Workspace::Key& key, Args words) {
-    WireWriter out;
-    out.varint(words.size());
-    for (const std::string_view word : words) out.string(word);
-    key.commands += out.bytes();
-    workspace.add_changed_bytes(out.size());
+    const size_t before = key.commands.size();
+    append_change_command(key.commands, words);
+    workspace.add_changed_bytes(key.commands.size() - before);
 }
 
 std::optional<std::string_view> only_key_of(const CommandSpec& spec, Args words) {
@@ -63,7 +61,27 @@ class RestatingFeed final : public ReplicaFeed {
     std::vector<const KeyChange*> changes_;
 };
 
-void restate_as_value(Workspace& workspace, std::string_view name, Workspace::Key& entry) try {
+PrivatePages* pages_of(Workspace& workspace, const Value& value) {
+    const auto owner = page_owner(value.type, value.bytes);
+    return owner ? &workspace.pages(owner->collection) : nullptr;
+}
+
+/// Nothing if the key's new value is small.
+std::optional<LargeChange> large_change_of(Workspace& workspace, const std::string& name,
+                                           const Workspace::Key& key) {
+    PrivatePages* const pages = pages_of(workspace, *key.value);
+    if ((pages != nullptr ? pages->weight() : key.value->bytes.size()) < LargeChange::kMinBytes)
+        return std::nullopt;
+    LargeChange change{{name}, std::nullopt, *key.value, pages, workspace.terms().now_ms};
+    if (key.base != nullptr) change.target.expected = key.base->version;
+    // Only these have cursors.
+    if (pages != nullptr && !is_module_type(key.value->type))
+        change.source = pages->unchanged_source(key.value->bytes);
+    return change;
+}
+
+void restate_as_value(Workspace& workspace, const std::string& name, Workspace::Key& entry,
+                      const LargeChangeSink& take_large) try {
     entry.commands.clear();
     const auto send = [&](std::initializer_list<std::string_view> words) {
         append_key_command(workspace, entry, {words.begin(), words.size()});
@@ -72,15 +90,18 @@ void restate_as_value(Workspace& workspace, std::string_view name, Workspace::Ke
     std::optional<Value> value = entry.value;
     const bool expires = value && value->expire_at_ms != kNoExpiry;
     if (!value || (expires && value->expire_at_ms <= workspace.terms().now_ms)) return send({"del", key});
-    const auto owner = page_owner(value->type, value->bytes);
-    PageSet* const pages = owner ? &workspace.pages(owner->collection) : nullptr;
+    const std::string at_ms = expires ? std::to_string(value->expire_at_ms) : "0";
+    if (const auto large = take_large ? large_change_of(workspace, name, entry) : std::nullopt) {
+        if (!take_large(*large)) workspace.refusal = kUnreadableKey;
+        return expires ? send({"pexpireat", key, at_ms}) : void();
+    }
+    PageSet* const pages = pages_of(workspace, *value);
     std::string whole;
     if (pages != nullptr && value->type == kLargeString) {
         const LargeString text(*pages, value->bytes);
         whole = text.copy(0, text.size());
         value = Value{ValueType::string, whole, value->expire_at_ms};
     }
-    const std::string at_ms = expires ? std::to_string(value->expire_at_ms) : "0";
     if (value->type == ValueType::string)
         return expires ? send({"set", key, value->bytes, "pxat", at_ms}) : send({"set", key, value->bytes});
     send({"del", key});  // RESTORE would refuse to replace a key that MIGRATE is moving
@@ -113,13 +134,34 @@ void restate_siblings(Workspace& workspace, std::string_view key, const CellView
     entry.is_changed = true;
 }
 
-void want_replaced_values(Workspace& workspace) {
-    for (const auto& [shard, keys] : workspace.keys())
-        for (const auto& [name, key] : keys)
-            if (const auto owner = key.is_replaced && key.value
-                                       ? page_owner(key.value->type, key.value->bytes)
-                                       : std::nullopt)
-                workspace.pages(owner->collection).fetch_all();
+void want_replaced_values(Workspace& workspace, bool has_parts) {
+    for (const auto& [shard, keys] : workspace.keys()) {
+        for (const auto& [name, key] : keys) {
+            PrivatePages* const pages =
+                key.is_replaced && key.value ? pages_of(workspace, *key.value) : nullptr;
+            if (pages == nullptr) continue;
+            const auto large = has_parts ? large_change_of(workspace, name, key) : std::nullopt;
+            if (!large || !large->source) pages->fetch_all();
+        }
+    }
+}
+
+/// The end of a payload, which is empty for the attempts that older nodes take part in.
+void write_dots_and_shipping(WireWriter& out, Workspace& workspace, const std::vector<std::string>& names) {
+    const auto dot_of = [&](const std::string& name) { return workspace.fetched().dot_of(name); };
+    const auto is_shipped = [&](const std::string& name) { return workspace.key(name).is_shipped; };
+    const bool ships = workspace.terms().shipped != nullptr && std::ranges::any_of(names, is_shipped);
+    if (!ships && std::ranges::all_of(names, &std::string_view::empty, dot_of)) return;
+    for (const std::string& name : names) out.string(dot_of(name));
+    if (!ships) return;
+    out.u8(workspace.terms().protocol);
+    for (const std::string& name : names) out.u8(is_shipped(name) ? 1 : 0);
+}
+
+/// The command's name in the table, which the client may know by another.
+std::string standard_name(const CommandSpec& spec) {
+    const std::string name = full_command_name(spec);
+    return name.substr(0, name.find('|'));
 }
 
 }  // namespace
@@ -135,8 +177,23 @@ void restate_command(Workspace& workspace, const CommandThatRan& ran) {
     if (feed.changes().empty()) return;
     if (ran.spec.restate != nullptr) return ran.spec.restate(feed);
     if ((ran.spec.flags & (kOtherDb | kTakesPayload)) != 0) return feed.send_values();
-    const std::string name = full_command_name(ran.spec);  // the client may know it by another
-    feed.send_with_rest({std::string_view(name).substr(0, name.find('|'))}, 1);
+    feed.send_with_rest({standard_name(ran.spec)}, 1);
+}
+
+std::optional<std::string_view> ship_command(Workspace& workspace, DbId db, const CommandSpec& spec,
+                                             Args args) {
+    const auto* const shipped = workspace.terms().shipped;
+    const auto key = shipped != nullptr ? only_key_of(spec, args) : std::nullopt;
+    if (!key) return std::nullopt;
+    const auto name = shipped->find(workspace.terms().ring.state().name_of(db, *key).view());
+    if (name == shipped->end()) return std::nullopt;
+    Workspace::Key& entry = workspace.key(*name);
+    entry.is_changed = entry.is_shipped = true;
+    const std::string command = standard_name(spec);
+    std::vector<std::string_view> words(args.begin(), args.end());
+    words.front() = command;
+    append_key_command(workspace, entry, words);
+    return *name;
 }
 
 bool restate_move(Workspace& workspace, std::string_view from, std::string_view to) {
@@ -154,8 +211,8 @@ bool restate_move(Workspace& workspace, std::string_view from, std::string_view 
     return true;
 }
 
-CommitRecord changes_of(Workspace& workspace, bool wakes) {
-    want_replaced_values(workspace);
+CommitRecord changes_of(Workspace& workspace, bool wakes, const LargeChangeSink& take_large) {
+    want_replaced_values(workspace, take_large != nullptr);
     CommitRecord record;
     if (!workspace.is_complete() || !workspace.refusal.empty()) return record;
     for (auto& [shard, keys] : workspace.keys()) {
@@ -165,17 +222,30 @@ CommitRecord changes_of(Workspace& workspace, bool wakes) {
         out.u8(wakes ? 1 : 0);
         for (auto& [name, key] : keys) {
             if (!key.is_changed || workspace.is_too_large()) continue;
-            if (key.is_replaced) restate_as_value(workspace, name, key);
+            if (key.is_replaced) restate_as_value(workspace, name, key, take_large);
             names.push_back(name);
             out.u64(workspace.fetched().digest_of(name));
             out.string(std::exchange(key.commands, {}));
         }
-        const auto dot_of = [&](const std::string& name) { return workspace.fetched().dot_of(name); };
-        if (!std::ranges::all_of(names, &std::string_view::empty, dot_of))
-            for (const std::string& name : names) out.string(dot_of(name));
+        write_dots_and_shipping(out, workspace, names);
         if (!names.empty()) record.push_back({shard, std::move(names), out.take()});
     }
     return record;
+}
+
+void append_change_command(std::string& commands, Args words) {
+    WireWriter out;
+    out.varint(words.size());
+    for (const std::string_view word : words) out.string(word);
+    commands += out.bytes();
+}
+
+bool decode_change_commands(std::string_view bytes, ChangeCommands& commands) {
+    WireReader in(bytes);
+    while (in.ok() && in.left() != 0)
+        for (std::string_view& word : commands.emplace_back(in.varint(in.left())))
+            word = in.string(in.left());
+    return in.ok();
 }
 
 std::optional<DecodedChanges> decode_changes(std::string_view payload, size_t keys) {
@@ -183,14 +253,14 @@ std::optional<DecodedChanges> decode_changes(std::string_view payload, size_t ke
     DecodedChanges changes{in.i64(), in.flag()};
     while (changes.keys.size() < keys && in.ok()) {
         DecodedChanges::OfKey& key = changes.keys.emplace_back(in.u64());
-        WireReader commands(in.string(in.left()));
-        while (commands.ok() && commands.left() != 0)
-            for (std::string_view& word : key.commands.emplace_back(commands.varint(commands.left())))
-                word = commands.string(commands.left());
-        if (!commands.ok()) in.fail();
+        if (!decode_change_commands(in.string(in.left()), key.commands)) in.fail();
     }
     if (in.left() != 0)
         for (DecodedChanges::OfKey& key : changes.keys) key.dot = in.string(in.left());
+    if (in.left() != 0) {
+        changes.protocol = in.u8();
+        for (DecodedChanges::OfKey& key : changes.keys) key.is_shipped = in.flag();
+    }
     return in.finish(std::move(changes));
 }
 

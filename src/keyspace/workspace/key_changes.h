@@ -2,7 +2,8 @@
 // the transaction ran, so they have the same result there, and cost no more than they change.
 //
 //   a shard's payload   [time 8][wakes 1], then for each key [digest 8][its commands, behind their length]
-//                       and, if the attempt has reserved dots, for each key [its dot, behind the length]
+//                       and, if the attempt has reserved dots, for each key [its dot, behind the length];
+//                       if commands are shipped, [the replies' protocol 1] and for each key [is shipped 1]
 //   a command           the number of its words, then each word behind its length
 //
 // Thread rule: that of the workspace.
@@ -20,19 +21,45 @@ void restate_command(Workspace& workspace, const CommandThatRan& ran);
 /// if `from` has none.
 bool restate_move(Workspace& workspace, std::string_view from, std::string_view to);
 
+/// Adds the command to the changes of its only key without running it, if that key's commands are shipped.
+/// Returns the key's cell name then.
+std::optional<std::string_view> ship_command(Workspace& workspace, DbId db, const CommandSpec& spec,
+                                             Args args);
+
+/// A key's new value of kMinBytes or more, which the changes leave out except for its expiry.
+struct LargeChange {
+    static constexpr uint64_t kMinBytes = 2 << 20;
+
+    StepKey target;
+    /// The key that has this very value. Its pages then needn't have been fetched.
+    std::optional<StepKey> source;
+    Value value;
+    PageSet* pages = nullptr;
+    int64_t now_ms = 0;
+};
+/// Returns false if the value is unreadable.
+using LargeChangeSink = std::function<bool(const LargeChange&)>;
+
 /// The result is void if this leaves the workspace incomplete. Without `wakes`, the changes serve no blocked
-/// client.
-CommitRecord changes_of(Workspace& workspace, bool wakes);
+/// client. Without `take_large`, they have all values whole.
+CommitRecord changes_of(Workspace& workspace, bool wakes, const LargeChangeSink& take_large = nullptr);
+
+using ChangeCommands = std::vector<std::vector<std::string_view>>;
+void append_change_command(std::string& commands, Args words);
+/// Appends views of `bytes`. Returns false if they are malformed.
+[[nodiscard]] bool decode_change_commands(std::string_view bytes, ChangeCommands& commands);
 
 struct DecodedChanges {
     struct OfKey {
         uint64_t digest = 0;  // of the cell that the transaction read; 0: the key had no value
-        std::vector<std::vector<std::string_view>> commands = {};
+        ChangeCommands commands = {};
         std::string_view dot = {};  // repl/cell/reserved_dot.h; empty if none is reserved
+        bool is_shipped = false;    // its commands may fail, and the client needs their replies
     };
     int64_t time_ms = 0;
     bool wakes = true;
     std::vector<OfKey> keys = {};
+    uint8_t protocol = 2;
 };
 
 /// The result points into the payload. Returns nothing if that is malformed.

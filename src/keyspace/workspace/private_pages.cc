@@ -5,6 +5,8 @@
 #include "base/random/thread_rng.h"
 #include "engine/format/pages.h"
 #include "keyspace/page_overlay.h"
+#include "repl/cell/cell.h"
+#include "repl/paged/paged_cell.h"
 
 namespace torc {
 
@@ -39,21 +41,26 @@ std::string_view PrivatePages::read(PageNumber page) {
     return *bytes;
 }
 
+std::optional<std::string>& PrivatePages::change(PageNumber page) {
+    const auto [own, is_new] = own_.try_emplace(page);
+    if (base_ != nullptr && !undo_.contains(page))
+        undo_.emplace(
+            page, is_new ? std::nullopt : std::optional<OwnPages::mapped_type>(std::in_place, own->second));
+    return own->second;
+}
+
 std::string& PrivatePages::edit(PageNumber page) {
     const std::string_view bytes = read(page);
-    is_changing_ = true;
-    std::optional<std::string>& own = own_[page];
+    std::optional<std::string>& own = change(page);
     return own ? *own : own.emplace(bytes);
 }
 
 std::string& PrivatePages::make(PageNumber page) {
-    is_changing_ = true;
-    return own_[page].emplace();
+    return change(page).emplace();
 }
 
 void PrivatePages::erase(PageNumber page) {
-    is_changing_ = true;
-    own_[page].reset();
+    change(page).reset();
 }
 
 void PrivatePages::throw_damaged() {
@@ -78,8 +85,27 @@ PrivatePages PrivatePages::copy_as(uint64_t collection) const {
     return copy;
 }
 
-void PrivatePages::end_command(bool was_interrupted) {
-    is_torn_ |= std::exchange(is_changing_, false) && was_interrupted;
+std::optional<StepKey> PrivatePages::unchanged_source(std::string_view record) const {
+    if (base_ == nullptr || !own_.empty()) return std::nullopt;
+    std::string fetched(CellView::of_valid(base_->cell).plain_value().value_or(""));
+    if (fetched.size() != record.size()) return std::nullopt;
+    name_pages(fetched, collection_);
+    return fetched == record ? std::optional(StepKey{.name = name_, .expected = base_->version})
+                             : std::nullopt;
+}
+
+uint64_t PrivatePages::weight() const {
+    uint64_t bytes = base_ != nullptr ? cell_weight(base_->cell) : 0;
+    for (const auto& [number, page] : own_) bytes += page && number >= base_bound_ ? page->size() : 0;
+    return bytes;
+}
+
+void PrivatePages::end_command(bool was_interrupted, bool has_stored) {
+    is_torn_ |= was_interrupted && has_stored && !undo_.empty();
+    for (auto& [page, earlier] : std::exchange(undo_, {})) {
+        if (!was_interrupted || has_stored) return;
+        earlier ? void(own_[page] = std::move(*earlier)) : void(own_.erase(page));
+    }
 }
 
 }  // namespace torc

@@ -30,19 +30,31 @@ class PrivatePages final : public PageSet {
     /// The pages of a copy of the value.
     PrivatePages copy_as(uint64_t collection) const;
 
-    /// A command that was interrupted may have left its changes half done. All later reads then throw.
-    void end_command(bool was_interrupted);
+    /// The fetched key whose value these pages and this record are, if neither has changed.
+    std::optional<StepKey> unchanged_source(std::string_view record) const;
+    /// About the bytes of the value.
+    uint64_t weight() const;
+
+    /// A command that was interrupted may have left its changes half done. They are undone, so that later
+    /// commands find the pages that they lack. If it has stored a record, which may need them, all later
+    /// reads throw instead.
+    void end_command(bool was_interrupted, bool has_stored);
 
   private:
+    using OwnPages = std::unordered_map<PageNumber, std::optional<std::string>>;
+
     bool is_missing(PageNumber page) const;
+    std::optional<std::string>& change(PageNumber page);
 
     uint64_t collection_ = 0;
     FetchedData* fetched_ = nullptr;
     std::string name_;
     const FetchedData::Key* base_ = nullptr;
     PageNumber base_bound_ = 0;
-    std::unordered_map<PageNumber, std::optional<std::string>> own_;
-    bool is_changing_ = false, is_torn_ = false;
+    OwnPages own_;
+    /// The pages that the running command has changed, with their earlier entries in `own_`.
+    std::map<PageNumber, std::optional<OwnPages::mapped_type>> undo_;
+    bool is_torn_ = false;
 };
 
 }  // namespace torc

@@ -122,7 +122,8 @@ PrivatePages& Workspace::new_pages(const PrivatePages* original) {
 }
 
 void Workspace::end_command(bool was_interrupted) {
-    for (PrivatePages* const opened : std::exchange(opened_, {})) opened->end_command(was_interrupted);
+    for (PrivatePages* const opened : std::exchange(opened_, {}))
+        opened->end_command(was_interrupted, !news_.changes.empty());
     if (!kept_.empty()) kept_.clear();
 }
 

@@ -32,6 +32,9 @@ class Workspace {
         int64_t now_ms = 0;  // the same in all runs of an attempt, as is the seed
         uint64_t seed = 0;
         unsigned earlier_runs = 0;
+        /// The cell names of the keys whose commands are shipped (shipped_commands.h). Null: none.
+        const std::set<std::string, std::less<>>* shipped = nullptr;
+        uint8_t protocol = 2;  // of their replies
     };
 
     struct Key {
@@ -42,6 +45,7 @@ class Workspace {
         bool is_changed = false;
         bool is_replaced = false;  // its final value stands for all changes
         std::string commands;      // otherwise these repeat them (key_changes.h)
+        bool is_shipped = false;   // they haven't run here (shipped_commands.h)
 
         void replace(std::optional<Value> next) {
             value = next;

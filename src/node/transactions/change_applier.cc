@@ -6,6 +6,7 @@
 #include "commands/call.h"
 #include "keyspace/cells/write_stamps.h"
 #include "keyspace/workspace/late_changes.h"
+#include "keyspace/workspace/shipped_commands.h"
 #include "repl/cell/reserved_dot.h"
 #include "types/large_string.h"
 
@@ -48,18 +49,34 @@ void ChangeApplier::close_reservations(const ShardStep& step) {
                                                         peers_.cluster.stamps.next(worker_.run.now_ms));
 }
 
-bool ChangeApplier::apply(const Call& call, const ShardStep& step, const DecodedChanges& changes,
-                          bool is_late) {
+void ChangeApplier::apply(const Call& call, const ShardStep& step, const DecodedChanges& changes,
+                          const Unlocked& lock, StepReply& reply) {
     const TemporaryValue time(worker_.run.now_ms, changes.time_ms);
     const TemporaryValue never_blocks(call.client.in_multi, true);
-    bool is_exact = true;
-    if (step.moves_keys)
-        is_exact = apply_move(call, step, changes);
-    else
-        for (size_t i = 0; i < step.keys.size(); ++i)
-            is_exact &= apply_once(call, step.keys[i].name, changes.keys[i], is_late);
-    if (!changes.wakes) worker_.run.ready.clear();
-    return is_exact;
+    const bool is_last = reply.cursor == 0;
+    bool is_exact = !step.moves_keys || apply_move(call, step, changes);
+    for (size_t i = 0; i < step.keys.size() && !step.moves_keys; ++i) {
+        const Change change{step.keys[i].name, changes.keys[i], &reply.text, changes.protocol, 0,
+                            lock.is_late};
+        const auto part = lock.parts.empty()
+                              ? lock.parts.end()
+                              : std::ranges::find(lock.parts, lock_hash(change.name), &StagedPart::key);
+        if (part != lock.parts.end())
+            is_exact &= apply_part(call, change, *part, is_last);
+        else if (is_last)
+            is_exact &= apply_once(call, change);
+    }
+    if (!changes.wakes || !is_last) worker_.run.ready.clear();
+    if (!is_exact) reply.status = StepStatus::partly_applied;
+}
+
+/// No part is late: the key was unchanged when it was staged, and the lock can't have lapsed since.
+bool ChangeApplier::apply_part(const Call& call, const Change& change, const StagedPart& part, bool is_last) {
+    DecodedChanges::OfKey key{.dot = change.key.dot};
+    if (!decode_change_commands(part.commands, key.commands)) return false;
+    if (is_last)
+        key.commands.insert(key.commands.end(), change.key.commands.begin(), change.key.commands.end());
+    return apply_once(call, {.name = change.name, .key = key, .part = part.number});
 }
 
 /// A move's lock may be missing because it was applied already, or because a power loss has taken it. No
@@ -80,7 +97,7 @@ bool ChangeApplier::apply_move(const Call& call, const ShardStep& step, const De
                                        : std::nullopt);
         for (size_t i = 0; i < step.keys.size() && is_exact; ++i)
             if (is_arrival(changes.keys[i]) == arrivals)
-                is_exact = run_commands(call, step.keys[i].name, changes.keys[i], false);
+                is_exact = run_commands(call, {step.keys[i].name, changes.keys[i]}, false);
     }
     std::erase_if(worker_.run.news.changes, [](const KeyChange& change) {  // no value has changed for clients
         using enum KeyChange::What;
@@ -89,51 +106,55 @@ bool ChangeApplier::apply_move(const Call& call, const ShardStep& step, const De
     return is_exact;
 }
 
-bool ChangeApplier::apply_once(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
-                               bool is_late) {
+bool ChangeApplier::apply_once(const Call& call, const Change& change) {
     using enum ReservedDot::Fit;
     CellKeyspace& cells = peers_.local.cells();
-    const std::optional<ReservedDot> reserved = ReservedDot::decode(changes.dot);
-    const ReservedDot::Fit fit =
-        reserved && !mutant("applied-with-own-dot") ? reserved->fit(cells.cell(name)) : overtaken;
+    const std::optional<ReservedDot> reserved = ReservedDot::decode(change.key.dot);
+    const ReservedDot::Fit fit = reserved && !mutant("applied-with-own-dot")
+                                     ? reserved->fit(cells.cell(change.name), change.part)
+                                     : overtaken;
     if (fit == used) {
-        cells.replicate_again(name);
+        cells.replicate_again(change.name);
         return true;
     }
     if (fit == unused) {
         const TemporaryValue given(cells.given_stamp,
-                                   std::optional(reserved->given_to(peers_.cluster.actor)));
-        return run_commands(call, name, changes, false);
+                                   std::optional(reserved->given_to(peers_.cluster.actor, change.part)));
+        return run_commands(call, change, false);
     }
     // Another node may have used the dot. Its entry must end here, even if no command writes.
-    if (reserved) (void)next_write_stamp(worker_.run, ref_of(name), cells.cell(name));
-    return run_commands(call, name, changes, is_late && reader_.version_of(name).digest != changes.digest);
+    if (reserved) (void)next_write_stamp(worker_.run, ref_of(change.name), cells.cell(change.name));
+    return run_commands(call, change,
+                        change.is_late && reader_.version_of(change.name).digest != change.key.digest);
 }
 
-bool ChangeApplier::run_commands(const Call& call, std::string_view name,
-                                 const DecodedChanges::OfKey& changes, bool is_overtaken) {
+/// Returns false if a command was left out or has failed, although the executor had run it.
+bool ChangeApplier::run_commands(const Call& call, const Change& change, bool is_overtaken) {
     constexpr int64_t kNoLimit = Workspace::kMaxBytes;  // the executor has checked its own
     CellKeyspace& cells = peers_.local.cells();
-    cells.expire(name);
+    cells.expire(change.name);
     bool is_exact = !is_overtaken;
-    ClusterDatabase database(cells, split_cell_name(name).db, key_slot(name));
+    ClusterDatabase database(cells, split_cell_name(change.name).db, key_slot(change.name));
     Buffer output;
-    for (const std::vector<std::string_view>& words : changes.commands) {
+    for (const std::vector<std::string_view>& words : change.key.commands) {
         const CommandSpec* const spec = row_of_change(words);
         if (spec == nullptr || (is_overtaken && !only_inserts(*spec))) {
             is_exact = false;
             continue;
         }
         output.clear();
-        ReplyWriter reply(output);
-        Call change{*spec,    words,   database, call.client, call.node, reply, worker_.run.now_ms,
-                    kNoLimit, kNoLimit};
-        change.max_entry_bytes = kNoLimit;
+        ReplyWriter reply(output, change.protocol);
+        Call command{*spec,    words,   database, call.client, call.node, reply, worker_.run.now_ms,
+                     kNoLimit, kNoLimit};
+        command.max_entry_bytes = kNoLimit;
         cells.begin();
         worker_.run.pages.begin_step();
-        spec->run(change);
+        spec->run(command);
         drop_whole_strings();
-        is_exact &= !output.view().starts_with('-');
+        if (change.key.is_shipped && change.replies != nullptr)
+            ShippedCommands::append_reply(*change.replies, output.view());
+        else
+            is_exact &= !output.view().starts_with('-');
     }
     cells.finish();  // the last command's edits in place need this key's stamps
     return is_exact;

@@ -7,6 +7,7 @@
 #include "keyspace/workspace/key_changes.h"
 #include "node/peers/peer_layer.h"
 #include "node/transactions/shard_reader.h"
+#include "transaction/lock_table.h"
 
 namespace torc {
 
@@ -20,18 +21,31 @@ class ChangeApplier {
     /// For a step that has applied the attempt's changes here, or after which nobody will.
     void close_reservations(const ShardStep& step);
 
-    /// Returns false if a change was left out. `is_late`: the lock may have lapsed
-    /// (keyspace/workspace/late_changes.h).
-    bool apply(const Call& call, const ShardStep& step, const DecodedChanges& changes, bool is_late);
+    /// What the lock table has said to an `apply`.
+    struct Unlocked {
+        bool is_late = false;  // the lock may have lapsed (keyspace/workspace/late_changes.h)
+        std::vector<StagedPart> parts = {};
+    };
+    /// Adds the outcome to the table's reply.
+    void apply(const Call& call, const ShardStep& step, const DecodedChanges& changes, const Unlocked& lock,
+               StepReply& reply);
     /// For a move of keys whose lock is missing.
     bool have_arrived(const ShardStep& step, const DecodedChanges& changes) const;
 
   private:
+    struct Change {
+        std::string_view name;
+        const DecodedChanges::OfKey& key;
+        std::string* replies = nullptr;  // gets those of shipped commands
+        uint8_t protocol = 2;
+        uint64_t part = 0;
+        bool is_late = false;
+    };
+
     bool apply_move(const Call& call, const ShardStep& step, const DecodedChanges& changes);
-    bool apply_once(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
-                    bool is_late);
-    bool run_commands(const Call& call, std::string_view name, const DecodedChanges::OfKey& changes,
-                      bool is_overtaken);
+    bool apply_part(const Call& call, const Change& change, const StagedPart& part, bool is_last);
+    bool apply_once(const Call& call, const Change& change);
+    bool run_commands(const Call& call, const Change& change, bool is_overtaken);
     KeyRef ref_of(std::string_view name) const;
 
     WorkerCore& worker_;

@@ -259,16 +259,22 @@ bool CrossShardTransaction::run(Args args) {
         try_.time_ms = worker.now_ms;
         try_.seed = worker.rng.next();
     }
-    Workspace workspace(try_.fetched,
-                        {*try_.ring, try_.is_linearizable, worker.keyspaces[0]->databases(), try_.time_ms,
-                         try_.seed, try_.runs},
-                        worker.run.news);
+    const DeclaredKeys::Names shipped = shipped_keys(args);
+    Workspace workspace(
+        try_.fetched,
+        {*try_.ring, try_.is_linearizable, worker.keyspaces[0]->databases(), try_.time_ms, try_.seed,
+         try_.runs, shipped.empty() ? nullptr : &shipped, static_cast<uint8_t>(client_.reply.protocol())},
+        worker.run.news);
     worker.has_no_room =
         std::ranges::any_of(try_.lack_of_room, [](const auto& lack) { return lack.second == kOutOfMemory; });
     if (blocked_) blocked_->hide_other_types(workspace, selected_db(*client_.state));
     WorkspaceRun once{workspace, repeated_, *result_};
     if (!run_in_workspace(once, client_, spec_, args)) return false;
-    CommitRecord record = changes_of(workspace, result_->block.kind == Block::Kind::none);
+    const LargeChangeSink in_parts = [this](const LargeChange& change) {
+        return try_.large_values.add(change);
+    };
+    CommitRecord record = changes_of(workspace, result_->block.kind == Block::Kind::none,
+                                     parts_.has_step_options() ? in_parts : nullptr);
     if (may_wait_for_elements(spec_)) used_keys_ = workspace.key_names();
 
     if (!workspace.is_complete() && !once.is_killed)
@@ -280,16 +286,35 @@ bool CrossShardTransaction::run(Args args) {
     return true;
 }
 
+/// Only a leaderless transaction may lose replies, as it does if another node applies it. The events of
+/// shipped commands would lose their order, and their reads wouldn't be tracked.
+DeclaredKeys::Names CrossShardTransaction::shipped_keys(Args args) const {
+    if (try_.is_linearizable.value_or(true) || lock_free_tries_ != 0 || !parts_.has_step_options() ||
+        parts_.worker.node.notifier.reports_commands() || client_.state->tracking.on)
+        return {};
+    return DeclaredKeys(parts_, client_, spec_, args, try_.ring->state()).shippable(try_.fetched);
+}
+
+bool CrossShardTransaction::has_stale_names() const {
+    const RingState& ring = parts_.peers.plans.ring().state();
+    return ring.next_swap || ring.databases != try_.ring->state().databases ||
+           ring.colocation != try_.ring->state().colocation;
+}
+
+/// Invariant 3, for a command that another node has forwarded.
+bool CrossShardTransaction::is_too_late() const {
+    const RequestOptions& request = client_.cluster.request;
+    return request.deadline_ms != 0 && parts_.peers.is_too_late(request.source, request.deadline_ms);
+}
+
 unsigned CrossShardTransaction::max_runs() const {
     return parts_.worker.now_ms - try_.time_ms > kSlowAttemptMs ? kMaxSlowRuns : kMaxRuns;
 }
 
 void CrossShardTransaction::conclude(Args args, const Workspace& workspace, CommitRecord record) {
-    const RingState& ring = parts_.peers.plans.ring().state();
-    if (ring.next_swap || ring.databases != try_.ring->state().databases ||
-        ring.colocation != try_.ring->state().colocation)
-        return retry_after_conflict();  // the keys may have other names by now
-    const bool finds_keys = DeclaredKeys(parts_, client_, spec_, args, ring).note_run(try_.fetched, record);
+    if (has_stale_names()) return retry_after_conflict();
+    const bool finds_keys =
+        DeclaredKeys(parts_, client_, spec_, args, try_.ring->state()).note_run(try_.fetched, record);
     if (!std::exchange(is_sampled_, true))
         sample_transaction(parts_, try_.fetched, watched_.get(), finds_keys);
     if (lacks_locks(record)) {
@@ -305,7 +330,9 @@ void CrossShardTransaction::conclude(Args args, const Workspace& workspace, Comm
     }
     if (try_.attempt != nullptr && try_.attempt->has_locks()) {
         mark_flushes(parts_.worker, workspace);
-        return commit(std::move(record));
+        return try_.large_values.is_done()
+                   ? commit(std::move(record))
+                   : stage_and_commit(std::make_shared<CommitRecord>(std::move(record)));
     }
     if (try_.attempt != nullptr && lock_free_tries_ != 0)
         return send_round(try_.fetched.validation_steps(), Phase::finished);
@@ -322,9 +349,7 @@ bool CrossShardTransaction::lacks_locks(const CommitRecord& record) const {
 }
 
 std::string CrossShardTransaction::refusal_of(Args args, const CommitRecord& record) const {
-    const RequestOptions& request = client_.cluster.request;
-    if (request.deadline_ms != 0 && parts_.peers.is_too_late(request.source, request.deadline_ms))
-        return kTooManyConflicts;  // invariant 3
+    if (is_too_late()) return kTooManyConflicts;
     if (blocked_ && result_->block.kind == Block::Kind::none)
         if (const auto error = parts_.rules.check_again(*client_.state, spec_, args))
             return std::string(*error);
@@ -342,6 +367,20 @@ std::string CrossShardTransaction::refusal_of(Args args, const CommitRecord& rec
     return {};
 }
 
+void CrossShardTransaction::stage_and_commit(const std::shared_ptr<CommitRecord>& record) {
+    if (try_.is_stale || has_stale_names()) return retry_after_conflict();
+    if (is_too_late()) return refuse(kTooManyConflicts);
+    if (try_.large_values.is_done()) return commit(std::move(*record));
+    const auto on_reply = [this](const ShardStep& step, StepReply reply) {
+        if (step.kind == StepKind::read_part) try_.is_stale |= !try_.large_values.add_reply(std::move(reply));
+    };
+    const auto on_end = [this, record](std::optional<TransactionAttempt::Failure> failure) {
+        failure ? on_failure(std::move(*failure)) : stage_and_commit(record);
+    };
+    enter(Phase::awaiting_steps);
+    try_.attempt->fetch(try_.large_values.take_steps(), while_alive(on_reply), while_alive(on_end));
+}
+
 void CrossShardTransaction::commit(CommitRecord record) {
     forget_earlier_errors();
     note_last_write(client_, record, try_.is_linearizable.value_or(false));
@@ -356,6 +395,9 @@ void CrossShardTransaction::commit(CommitRecord record) {
 
 void CrossShardTransaction::on_commit(CommitOutcome outcome) {
     const bool blocks = result_->block.kind != Block::Kind::none;
+    if (outcome == CommitOutcome::committed && !result_->shipped.empty() &&
+        !result_->shipped.fill(result_->reply, try_.attempt->replies()))
+        outcome = CommitOutcome::in_doubt;
     if (outcome == CommitOutcome::committed) return blocks ? enqueue(true) : enter(Phase::finished);
     if (outcome == CommitOutcome::aborted || blocks) return retry_after_error({});
     ClusterCounters::add(parts_.peers.cluster.counters.in_doubt);
@@ -366,13 +408,14 @@ void CrossShardTransaction::on_commit(CommitOutcome outcome) {
 
 void CrossShardTransaction::on_failure(TransactionAttempt::Failure failure) {
     const StepStatus status = failure.reply.status;
-    if (status == StepStatus::changed && failure.step.kind != StepKind::validate)
+    const StepKind kind = failure.step.kind;
+    if (status == StepStatus::changed && (kind == StepKind::read || kind == StepKind::lock))
         return finish_with(client_.unblocked_reply(Unblock::timeout));  // a watched key has changed
     if (status != StepStatus::changed && status != StepStatus::conflict)
         return retry_after_error(failure.reply.text);
     if (status == StepStatus::changed) {
         locks_all_keys_ = true;
-    } else if (failure.step.kind == StepKind::lock) {
+    } else if (kind == StepKind::lock) {
         if (!contested_since_ms_) contested_since_ms_ = port_->now_ms();
         if (!place_) parts_.gate.note_conflict(try_.declared_shards);
         parts_.note_conflict();

@@ -16,6 +16,7 @@
 #include "node/local/dispatch/workspace_run.h"
 #include "node/transactions/blocked_command.h"
 #include "node/transactions/declared_keys.h"
+#include "node/transactions/value_parts.h"
 #include "node/transactions/watched_keys.h"
 #include "transaction/attempt.h"
 
@@ -50,6 +51,7 @@ class CrossShardTransaction final : public CrossShardCommand,
         FetchedData fetched;
         std::optional<bool> is_linearizable;
         size_t declared_shards = 0;
+        ValueParts large_values;
         int64_t time_ms = 0;
         uint64_t seed = 0;
         unsigned runs = 0;
@@ -73,6 +75,10 @@ class CrossShardTransaction final : public CrossShardCommand,
     void conclude(Args args, const Workspace& workspace, CommitRecord record);
     bool lacks_locks(const CommitRecord& record) const;
     std::string refusal_of(Args args, const CommitRecord& record) const;
+    DeclaredKeys::Names shipped_keys(Args args) const;
+    bool has_stale_names() const;
+    bool is_too_late() const;
+    void stage_and_commit(const std::shared_ptr<CommitRecord>& record);
     void commit(CommitRecord record);
     void on_commit(CommitOutcome outcome);
 

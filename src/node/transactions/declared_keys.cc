@@ -1,6 +1,8 @@
 #include "node/transactions/declared_keys.h"
 
 #include "commands/db_argument.h"
+#include "keyspace/workspace/shipped_commands.h"
+#include "repl/paged/paged_cell.h"
 
 namespace torc {
 
@@ -51,6 +53,25 @@ DeclaredKeys::Names DeclaredKeys::only_read() const {
     if (names.empty()) return names;
     for_each_access([&](std::string_view name, bool writes) {
         if (const auto read = writes ? names.find(name) : names.end(); read != names.end()) names.erase(read);
+    });
+    return names;
+}
+
+DeclaredKeys::Names DeclaredKeys::shippable(const FetchedData& fetched) const {
+    const auto may_use_other_keys = [](const CommandSpec& row) {
+        return runs_script(row) || walks_keys(row) || selects_database(row) || (row.flags & kOtherDb) != 0 ||
+               row.key_pattern != nullptr || debugs_node(row);
+    };
+    Names names;
+    for (const auto& [name, key] : fetched.keys())
+        if (is_heavy_collection(key.cell, 0) && key.pages.empty() && !fetched.is_unlocked(name))
+            names.insert(name);
+    if (names.empty() || !runs_queue(spec_) || ring_.colocation.is_changing() ||
+        holds_for_any(client_, spec_, may_use_other_keys))
+        return {};
+    for_each_command([&](const CommandSpec& spec, Args words) {
+        if (may_be_shipped(spec) && parts_.rules.key_positions(spec, words).size() == 1) return;
+        for_each_use(spec, words, [&](const Use& use) { names.erase(std::string(use.name)); });
     });
     return names;
 }

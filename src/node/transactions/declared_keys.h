@@ -21,6 +21,9 @@ class DeclaredKeys {
     void for_each(const std::function<void(std::string_view)>& visit) const;
     /// Those that no command is expected to write.
     Names only_read() const;
+    /// The large collections of a MULTI whose commands can all be shipped
+    /// (keyspace/workspace/shipped_commands.h).
+    Names shippable(const FetchedData& fetched) const;
     /// Tells the ScriptHabits about a complete run. Returns true if one of its scripts has ever used other
     /// keys.
     bool note_run(const FetchedData& fetched, const CommitRecord& record) const;

@@ -21,6 +21,27 @@ StepReply step_reply_of(std::string_view reply) {
 
 }  // namespace
 
+/// The number of a session, which is used again once its last request has ended.
+class StepSender::Session {
+  public:
+    explicit Session(StepSender& sender) : idle_(sender.idle_sessions_) {
+        if (idle_->empty()) idle_->push_back(sender.next_session_++);
+        id = idle_->back();
+        idle_->pop_back();
+    }
+    ~Session() {
+        if (!may_be_busy) idle_->push_back(id);
+    }
+    Session(const Session&) = delete;
+    Session& operator=(const Session&) = delete;
+
+    uint64_t id = 0;
+    bool may_be_busy = false;  // with a request that has failed
+
+  private:
+    const std::shared_ptr<std::vector<uint64_t>> idle_;
+};
+
 class StepSender::Port final : public StepPort, public std::enable_shared_from_this<Port> {
   public:
     Port(StepSender& sender, Consistency level, const ClientCore* client)
@@ -47,13 +68,16 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
             if (step.moves_keys && step.shard != step.primary)
                 on_reply = sender_.after_sync(step.shard, std::move(on_reply));
         }
-        sender_.send(std::move(request),
-                     [self = shared_from_this(), on_reply = std::move(on_reply)](std::string_view raw) {
-                         StepReply reply = step_reply_of(raw);
-                         if (reply.status == StepStatus::in_doubt)
-                             self->client_ = nullptr;  // its session may be stuck
-                         on_reply(std::move(reply));
-                     });
+        auto session = request.session == 0 && is_pipelined(step) ? shared_session(step) : nullptr;
+        sender_.send(
+            std::move(request),
+            [self = shared_from_this(), on_reply = std::move(on_reply)](std::string_view raw) {
+                StepReply reply = step_reply_of(raw);
+                if (reply.status == StepStatus::in_doubt)
+                    self->client_ = nullptr;  // its session may be stuck
+                on_reply(std::move(reply));
+            },
+            std::move(session));
     }
     void after_pause(std::function<void()> task) override {
         if (!sender_.is_stopped_) sender_.after_pause_.push_back(std::move(task));
@@ -67,6 +91,14 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
         PeerLayer& peers = sender_.peers_;
         const NodeId coordinator = remote_coordinator_of(peers.plans.plan(step.shard));
         return step.is_linearizable && peers.links.dialled(coordinator) == nullptr ? 0 : coordinator;
+    }
+
+    std::shared_ptr<Session> shared_session(const ShardStep& step) {
+        std::shared_ptr<Session> session = last_session_.lock();
+        const std::pair use(step.attempt, step.kind);
+        if (std::exchange(last_use_, use) != use || session == nullptr || session->may_be_busy)
+            last_session_ = session = std::make_shared<Session>(sender_);
+        return session;
     }
 
     void use_clients_session(ForwardedRequest& request, NodeId target) const {
@@ -86,26 +118,27 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
     StepSender& sender_;
     const Consistency level_;
     std::shared_ptr<ReplyQueue> client_;
+    std::weak_ptr<Session> last_session_;
+    std::pair<AttemptId, StepKind> last_use_;  // of that
 };
 
 SharedStepPort StepSender::port(Consistency level, const ClientCore* client) {
     return std::make_shared<Port>(*this, level, client);
 }
 
-void StepSender::send(ForwardedRequest request, std::function<void(std::string_view)> on_reply) {
+void StepSender::send(ForwardedRequest request, std::function<void(std::string_view)> on_reply,
+                      std::shared_ptr<Session> session) {
     if (is_stopped_) return;
-    uint64_t own_session = 0;
     if (request.session == 0) {
-        if (idle_sessions_.empty()) idle_sessions_.push_back(next_session_++);
-        request.session = own_session = idle_sessions_.back();
-        idle_sessions_.pop_back();
+        if (session == nullptr) session = std::make_shared<Session>(*this);
+        request.session = session->id;
     }
     request.trace = {};
     request.resendable = !request.write;
-    request.done = [this, own_session, on_reply = std::move(on_reply)](std::string_view reply) {
-        // After any other error the session may still be busy.
-        if (own_session != 0 && (reply.starts_with('+') || reply.find(kStepConflict) == 1))
-            idle_sessions_.push_back(own_session);
+    request.done = [this, session = std::move(session),
+                    on_reply = std::move(on_reply)](std::string_view reply) mutable {
+        if (const auto ended = std::exchange(session, nullptr))
+            ended->may_be_busy |= !reply.starts_with('+') && reply.find(kStepConflict) != 1;
         if (!is_stopped_) on_reply(reply);
     };
     forwarder_.send(std::move(request));

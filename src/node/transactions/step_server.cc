@@ -1,7 +1,6 @@
 #include "node/transactions/step_server.h"
 
 #include "base/cluster_errors.h"
-#include "base/mutant.h"
 #include "base/temporary_value.h"
 #include "cluster/ring/cell_levels.h"
 #include "commands/call.h"
@@ -11,9 +10,11 @@
 #include "keyspace/workspace/late_changes.h"
 #include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/gates.h"
+#include "node/transactions/value_parts.h"
 #include "stats/stopwatch.h"
 #include "transaction/lock_table.h"
 #include "transaction/step_codec.h"
+#include "types/large_string.h"
 
 namespace torc {
 
@@ -59,6 +60,11 @@ StepReply StepServer::run(Call& call, const ShardStep& step) {
         case StepKind::end_wait:
             waits_.end(step);
             return {};
+        case StepKind::read_part:
+            return read_part(call, step);
+        case StepKind::stage:
+            if (has_changed_key(step)) return {StepStatus::changed};  // after a lapse
+            break;
         case StepKind::commit:
         case StepKind::resolve:
         case StepKind::forget:
@@ -97,6 +103,21 @@ bool StepServer::has_reserved_key(const ShardStep& step) const {
            });
 }
 
+bool StepServer::has_changed_key(const ShardStep& step) const {
+    return std::ranges::any_of(step.keys, [this](const StepKey& key) {
+        return key.expected && !reader_.is_unchanged(key.name, *key.expected);
+    });
+}
+
+StepReply StepServer::read_part(const Call& call, const ShardStep& step) const {
+    CellKeyspace& cells = peers_.local.cells();
+    const std::string& name = step.keys.front().name;
+    const std::optional<Value> value = has_changed_key(step) ? std::nullopt : cells.look(name, kInParts);
+    if (!value || is_module_type(value->type)) return {StepStatus::changed};
+    return read_value_part({value->type, value->bytes, named_pages(cells, name, value->bytes), call.now_ms},
+                           step.cursor);
+}
+
 StepReply StepServer::fetch(const Call& call, const ShardStep& step) {
     // The next attempt locks this shard first, and waits there.
     if (step.yields_to_waiters && !step.is_first_lock && has_reserved_key(step))
@@ -105,8 +126,7 @@ StepReply StepServer::fetch(const Call& call, const ShardStep& step) {
     if (!step.listings.empty() && !step.is_linearizable && peers_.own_copy.uses_backing() &&
         peers_.own_copy.need_of(step.shard, Use::whole_shard, Consistency::quorum) == Need::wait)
         return {StepStatus::conflict};
-    for (const StepKey& key : step.keys)
-        if (key.expected && !reader_.is_unchanged(key.name, *key.expected)) return {StepStatus::changed};
+    if (has_changed_key(step)) return {StepStatus::changed};
     StepReply reply;
     for (const StepKey& key : step.keys) {
         // The changes are applied at the executor's time, by which the key might not have expired yet.
@@ -138,15 +158,16 @@ std::string StepServer::lack_of_room(ShardId shard) const {
                            : "");
 }
 
-StepReply StepServer::change_table(const Call& call, const ShardStep& step, int64_t* locked_ms) {
+StepReply StepServer::change_table(const Call& call, const ShardStep& step,
+                                   ChangeApplier::Unlocked* unlocked) {
     CellKeyspace& cells = peers_.local.cells();
     const std::string_view name = call.args[kStepTableAt];
     const std::string_view record = cells.peek(name).value_or(Value{}).bytes;
     HashValue fields(record, 0, named_pages(cells, name, record));
     LockTable table(fields);
-    if (const auto lock = locked_ms != nullptr ? table.lock_of(step.attempt) : std::nullopt)
-        *locked_ms = lock->locked_ms;
-    StepReply reply = table.run(step, call.now_ms);
+    if (const auto lock = unlocked != nullptr ? table.lock_of(step.attempt) : std::nullopt)
+        unlocked->is_late = !step.is_linearizable && may_have_lapsed(lock->locked_ms, call.now_ms);
+    StepReply reply = table.run(step, call.now_ms, unlocked != nullptr ? &unlocked->parts : nullptr);
     if (!table.has_changed()) return reply;
 
     const size_t noted = worker_.run.news.changes.size();
@@ -193,21 +214,20 @@ StepReply StepServer::apply_or_take_back(Call& call, const ShardStep& step) {
 StepReply StepServer::apply(Call& call, const ShardStep& step) {
     if (step.keys.empty()) {
         // Recovery also releases a lock whose changes another coordinator has applied.
-        if (step.has_dots || mutant("recovery-closes-reservation")) applier_.close_reservations(step);
+        if (step.has_dots) applier_.close_reservations(step);
         return change_table(call, step);
     }
     const std::optional<DecodedChanges> changes = decode_changes(step.payload, step.keys.size());
     if (!changes) return {StepStatus::failed, "ERR malformed changes of a transaction"};
-    int64_t locked_ms = 0;
-    StepReply reply = change_table(call, step, &locked_ms);
+    ChangeApplier::Unlocked unlocked;
+    StepReply reply = change_table(call, step, &unlocked);
     if (reply.status != StepStatus::done)
         return step.moves_keys && !applier_.have_arrived(step, *changes)
                    ? StepReply{StepStatus::partly_applied}
                    : reply;
 
-    const bool is_late = !step.is_linearizable && may_have_lapsed(locked_ms, call.now_ms);
-    if (!applier_.apply(call, step, *changes, is_late)) reply.status = StepStatus::partly_applied;
-    applier_.close_reservations(step);
+    applier_.apply(call, step, *changes, unlocked, reply);
+    if (reply.cursor == 0) applier_.close_reservations(step);
     return reply;
 }
 

@@ -24,11 +24,14 @@ class StepServer final : public StepHost {
     void charge_keys(const ShardStep& step, const MeasuredCommand& cost) const;
     StepReply run(Call& call, const ShardStep& step);
     StepReply fetch(const Call& call, const ShardStep& step);
+    StepReply read_part(const Call& call, const ShardStep& step) const;
+    bool has_changed_key(const ShardStep& step) const;
     bool fits_ring(const ShardStep& step) const;
     bool is_unreachable(NodeId executor) const;
     bool has_reserved_key(const ShardStep& step) const;
     std::string lack_of_room(ShardId shard) const;
-    StepReply change_table(const Call& call, const ShardStep& step, int64_t* locked_ms = nullptr);
+    StepReply change_table(const Call& call, const ShardStep& step,
+                           ChangeApplier::Unlocked* unlocked = nullptr);
     StepReply apply_or_take_back(Call& call, const ShardStep& step);
     StepReply apply(Call& call, const ShardStep& step);
 

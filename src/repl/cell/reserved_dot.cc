@@ -47,18 +47,22 @@ std::string ReservedDot::encode() const {
     return bytes;
 }
 
-ReservedDot::Fit ReservedDot::fit(std::string_view bytes) const {
+ReservedDot::Fit ReservedDot::fit(std::string_view bytes, uint64_t part) const {
     const Cell cell = decode_valid_cell(bytes);
     const Dot* const entry = find_entry(cell.context, dot);
-    if (entry != nullptr && entry->stamp > dot.stamp && !mutant("used-dot-unnoticed")) return Fit::used;
+    const auto has_part = [&](uint64_t number) {
+        return entry != nullptr && entry->stamp > dot.stamp + number * kStampsPerPart;
+    };
+    if (has_part(part) && !mutant("used-dot-unnoticed")) return Fit::used;
+    if (part != 0) return has_part(part - 1) ? Fit::unused : Fit::overtaken;
     if (has_retired(cell, dot)) return Fit::overtaken;
     return digest_of_base(bytes, cell) == digest || mutant("dot-used-on-any-cell") ? Fit::unused
                                                                                    : Fit::overtaken;
 }
 
-WriteStamp ReservedDot::given_to(ActorId applier) const {
+WriteStamp ReservedDot::given_to(ActorId applier, uint64_t part) const {
     return {.actor = dot.actor,
-            .stamp = dot.stamp,
+            .stamp = dot.stamp + part * kStampsPerPart,
             .split_began = split_began,
             .may_name_places = true,
             .birth = dot.birth,

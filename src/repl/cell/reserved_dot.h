@@ -19,7 +19,7 @@ namespace torc {
 
 struct ReservedDot {
     enum class Fit : uint8_t {
-        unused,     // the cell is the one that was locked
+        unused,     // the cell is the one that was locked, or has the earlier parts
         used,       // it has the change
         overtaken,  // it has another write, so the change needs a dot of the node that applies it
     };
@@ -30,9 +30,12 @@ struct ReservedDot {
     static std::optional<ReservedDot> decode(std::string_view bytes);
     std::string encode() const;
 
-    Fit fit(std::string_view cell) const;
+    /// A large change comes in parts, which are applied in order. Each has up to kStampsPerPart writes.
+    static constexpr Stamp kStampsPerPart = 1 << 18;
+
+    Fit fit(std::string_view cell, uint64_t part = 0) const;
     /// For next_given_stamp(), on the node with this actor.
-    WriteStamp given_to(ActorId applier) const;
+    WriteStamp given_to(ActorId applier, uint64_t part = 0) const;
 
     Dot dot;
     Stamp split_began = 0;  // the grantor's

@@ -30,7 +30,7 @@ OfflineKey::OfflineKey(std::string_view key, const PastValue& value, int64_t now
     value.is_string ? keys().put(key, ValueType::string, value.bytes, value.expire_at_ms) : run(restore);
 }
 
-void OfflineKey::run(Args words) {
+void OfflineKey::run(Args words, bool is_shipped) {
     static OfflineNode node;
     const CommandSpec* const spec = row_of_change(words);
     is_damaged_ |= spec == nullptr;
@@ -42,7 +42,7 @@ void OfflineKey::run(Args words) {
     workspace_.begin_command(*spec);
     spec->run(call);
     workspace_.end_command(false);
-    is_damaged_ = output.view().starts_with('-');
+    is_damaged_ = !is_shipped && output.view().starts_with('-');
 }
 
 PastValue OfflineKey::value(const ValueTerms& terms) {

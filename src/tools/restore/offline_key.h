@@ -15,8 +15,9 @@ class OfflineKey {
     /// All commands run at `now_ms`.
     OfflineKey(std::string_view key, const PastValue& value, int64_t now_ms);
 
-    /// Takes a transaction's change (keyspace/workspace/key_changes.h). If it fails, the key is damaged.
-    void run(Args words);
+    /// Takes a transaction's change (keyspace/workspace/key_changes.h). If it fails, the key is damaged,
+    /// unless the command was shipped.
+    void run(Args words, bool is_shipped = false);
     PastValue value(const ValueTerms& terms);
     Keyspace& keys() { return workspace_.database(0); }
 

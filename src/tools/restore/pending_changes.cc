@@ -4,10 +4,25 @@
 #include "keyspace/workspace/key_changes.h"
 #include "keyspace/workspace/late_changes.h"
 #include "tools/restore/offline_key.h"
-#include "transaction/lock_table.h"
 #include "transaction/step_codec.h"
 
 namespace torc {
+namespace {
+
+/// Returns false if the key has none.
+bool prepend_parts(PendingChanges::Change& change, std::string_view name,
+                   const std::vector<StagedPart>& parts) {
+    ChangeCommands commands;
+    for (const StagedPart& part : parts)
+        if (part.key == lock_hash(name)) (void)decode_change_commands(part.commands, commands);
+    std::vector<std::vector<std::string>> all;
+    for (const std::vector<std::string_view>& words : commands) all.emplace_back(words.begin(), words.end());
+    change.commands.insert(change.commands.begin(), std::move_iterator(all.begin()),
+                           std::move_iterator(all.end()));
+    return !commands.empty();
+}
+
+}  // namespace
 
 PastValue PendingChanges::OfKey::apply(std::string_view key, const PastValue& earlier,
                                        const ValueTerms& terms) const {
@@ -18,7 +33,7 @@ PastValue PendingChanges::OfKey::apply(std::string_view key, const PastValue& ea
         for (const std::vector<std::string>& command : change.commands) {
             const std::vector<std::string_view> words(command.begin(), command.end());
             const CommandSpec* const spec = row_of_change(words);
-            if (!is_overtaken || spec == nullptr || only_inserts(*spec)) copy.run(words);
+            if (!is_overtaken || spec == nullptr || only_inserts(*spec)) copy.run(words, change.is_shipped);
         }
     }
     return copy.value(terms);
@@ -37,6 +52,11 @@ bool PendingChanges::add_table(ShardId shard, bool is_linearizable, const PastVa
     for (const AttemptLock& lock : locks.locks()) {
         is_late_[{lock.attempt, shard}] =
             !is_linearizable && !lock.moves_keys && may_have_lapsed(lock.locked_ms, moment_ms);
+        for (StagedPart& part : parts_[{lock.attempt, shard}] = locks.parts_of(lock.attempt)) {
+            part.commands = locks.commands_of(lock.attempt, part);
+            ChangeCommands commands;
+            is_sound &= decode_change_commands(part.commands, commands);
+        }
         if (const auto record = locks.record_of(lock.attempt)) is_sound &= add_record(lock.attempt, *record);
     }
     return is_sound;
@@ -51,6 +71,7 @@ bool PendingChanges::add_record(const AttemptId& attempt, std::string_view bytes
         for (size_t i = 0; i < part.keys.size(); ++i) {
             Change& key = committed_[{attempt, part.shard}][part.keys[i]];
             key = {changes->time_ms, changes->keys[i].digest};
+            key.is_shipped = changes->keys[i].is_shipped;
             for (const std::vector<std::string_view>& words : changes->keys[i].commands)
                 key.commands.emplace_back(words.begin(), words.end());
         }
@@ -63,8 +84,11 @@ PendingChanges::ByCellName PendingChanges::by_cell_name() const {
     for (const auto& [lock, keys] : committed_) {
         const auto is_late = is_late_.find(lock);
         if (is_late == is_late_.end()) continue;  // the shard has applied its changes
-        for (const auto& [name, change] : keys)
-            pending[name].changes.emplace_back(change).is_late = is_late->second;
+        for (const auto& [name, change] : keys) {
+            Change& added = pending[name].changes.emplace_back(change);
+            const bool has_parts = prepend_parts(added, name, parts_.at(lock));
+            added.is_late = is_late->second && !has_parts;
+        }
     }
     for (auto& [name, key] : pending) std::ranges::sort(key.changes, std::greater(), &Change::time_ms);
     return pending;

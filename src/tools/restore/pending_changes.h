@@ -7,7 +7,7 @@
 #include <map>
 
 #include "tools/restore/past_value.h"
-#include "transaction/step.h"
+#include "transaction/lock_table.h"
 
 namespace torc {
 
@@ -19,6 +19,7 @@ class PendingChanges {
         uint64_t digest = 0;   // of the cell that it read
         bool is_late = false;  // its lock may have lapsed (keyspace/workspace/late_changes.h)
         std::vector<std::vector<std::string>> commands = {};
+        bool is_shipped = false;
     };
     /// A key has several changes if it was locked again after a lapse.
     struct OfKey {
@@ -41,7 +42,8 @@ class PendingChanges {
 
     bool add_record(const AttemptId& attempt, std::string_view bytes);
 
-    std::map<Lock, bool> is_late_;  // has all locks
+    std::map<Lock, bool> is_late_;                   // has all locks
+    std::map<Lock, std::vector<StagedPart>> parts_;  // of large values, as far as they aren't applied
     std::map<Lock, std::map<std::string, Change>> committed_;
 };
 

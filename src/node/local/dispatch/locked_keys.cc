@@ -60,6 +60,12 @@ Obstacle check_flush(WorkerCore& worker, ClientCore& client, const Prepared& com
     return is_locked ? wait_for_lock(worker, client, command, shard) : Obstacle::none;
 }
 
+/// True if the key may have only a part of a large value.
+bool is_being_built(const RunningCommand& run, const KeyRef& key) {
+    return StoredLocks(*run.cells, key.shard(), is_linearizable_cell(*run.topology->ring, key.bytes))
+        .has_parts();
+}
+
 }  // namespace
 
 Obstacle check_key_locks(WorkerCore& worker, ClientCore& client, const Prepared& command) {
@@ -69,13 +75,14 @@ Obstacle check_key_locks(WorkerCore& worker, ClientCore& client, const Prepared&
     if (&spec == &kFlushShardCommand) return check_flush(worker, client, command, args);
     // Other replicas' writes are merged regardless. An eviction spares a locked key by itself.
     if (!is_replicated(spec) || &spec == &kEvictCommand) return Obstacle::none;
-    if ((spec.flags & kReadonly) != 0 && client.state->readonly.load(std::memory_order_relaxed) &&
-        !client.cluster.entry.is_set())
-        return Obstacle::none;  // the client accepts stale values
+    const bool accepts_stale = (spec.flags & kReadonly) != 0 &&
+                               client.state->readonly.load(std::memory_order_relaxed) &&
+                               !client.cluster.entry.is_set();
 
     const LockedShards& shards = worker.node.cluster->transactions->shards;
     for (const KeyRef& key : worker.run.known) {
         if (shards.tables(key.shard()) == 0) continue;
+        if (accepts_stale && !is_being_built(worker.run, key)) continue;
         const bool has_patterns =
             holds_for_any(client, spec, [](const CommandSpec& row) { return row.key_pattern != nullptr; });
         if (is_locked_cell(worker.run, key.bytes, has_patterns))

@@ -30,6 +30,12 @@ void call_row(ClientCore& client, const CommandSpec& spec, Args args, ReplyRoom 
     WorkerCore& worker = client.worker;
     Workspace& workspace = worker.workspace_run->workspace;
     const DbId db = selected_db(*client.state);
+    if (const auto name = ship_command(workspace, db, spec, args)) {
+        const size_t begin = client.reply.position() - client.reply_begin;
+        client.reply.null();
+        return worker.workspace_run->result.shipped.add(*name, begin,
+                                                        client.reply.position() - client.reply_begin);
+    }
     // INFO counts the keys of the node, which needs no locks.
     Keyspace& keys = spec.gather == GatherKind::key_counts ? selected_keyspace(worker, *client.state)
                                                            : workspace.database(db);

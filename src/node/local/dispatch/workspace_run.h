@@ -7,6 +7,7 @@
 #include <map>
 
 #include "commands/client_state.h"
+#include "keyspace/workspace/shipped_commands.h"
 #include "keyspace/workspace/workspace.h"
 #include "node/local/clients/forwarded_command.h"
 #include "node/local/clients/reply_room.h"
@@ -20,6 +21,7 @@ struct WorkspaceResult {
     Block block;      // of the kind `elements` if the command has no reply yet
     unsigned db = 0;  // that the connection has selected afterwards
     CommandEvents events;
+    ShippedCommands shipped;  // `reply` has gaps for theirs
     RoutedTrace trace;
     std::vector<std::pair<int, std::string>> log_lines;  // of redis.log, with their levels
 };
