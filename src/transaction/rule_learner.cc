@@ -30,6 +30,7 @@ class RulePlan {
         rules_ = next;
     }
 
+    size_t size() const { return rules_.all().size(); }
     std::vector<ColocationRule> added() const {
         std::vector<ColocationRule> rules;
         std::ranges::copy_if(rules_.all(), std::back_inserter(rules),
@@ -40,7 +41,6 @@ class RulePlan {
   private:
     /// The keys that would cost most to move stay: those of a rule, or a large one.
     SlotId slot_for(const std::set<RulePattern>& patterns, const KeyGroup& group) const {
-        constexpr uint64_t kLargeKeyBytes = 1 << 20;
         const auto rank = [](const ColocationRule* rule) {
             return std::pair(rule->learned_in == 0, rule->keys.is_prefix);
         };
@@ -48,7 +48,7 @@ class RulePlan {
             return std::ranges::max(related, {}, rank)->slot;
         const auto& [largest, bytes] =
             *std::ranges::max_element(group.recurring, {}, &SampledKeys::value_type::second);
-        return bytes >= kLargeKeyBytes ? key_slot(largest) : free_slot_from(key_slot(largest));
+        return bytes >= KeyGroup::kLargeKeyBytes ? key_slot(largest) : free_slot_from(key_slot(largest));
     }
 
     /// The first slot of a node that has the fewest groups for its weight, in a shard without any.
@@ -119,10 +119,15 @@ class RulePlan {
 
 std::vector<ColocationRule> RuleLearner::end_window(const SampleWindow& window, const RingTable& ring,
                                                     const FactsOf& facts_of) {
-    const KeyGroups earlier =
-        std::exchange(candidates_, find_key_groups(window, ring.state().colocation.rules));
+    const ColocationRules& rules = ring.state().colocation.rules;
+    const KeyGroups earlier = std::exchange(candidates_, find_key_groups(window, rules));
+    const QuietQueues::Queues earlier_queues =
+        std::exchange(quiet_candidates_, quiet_queues_.end_window(window, rules));
     RulePlan plan(ring, facts_of);
     // Prefixes come first, because they often cover the other groups.
+    for (const auto& [prefix, queue] : quiet_candidates_)
+        if (queue.has_recurred() && earlier_queues.contains(prefix) && plan.size() < QuietQueues::kMaxRules)
+            plan.add({{prefix, true}}, queue.group);
     for (const bool has_prefix : {true, false})
         for (const auto& [patterns, group] : candidates_)
             if (earlier.contains(patterns) &&
@@ -136,6 +141,7 @@ std::set<std::string> RuleLearner::candidate_prefixes() const {
     for (const auto& [patterns, group] : candidates_)
         for (const RulePattern& keys : patterns)
             if (keys.is_prefix) prefixes.insert(keys.text);
+    for (const auto& [prefix, queue] : quiet_candidates_) prefixes.insert(prefix);
     return prefixes;
 }
 

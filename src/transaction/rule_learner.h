@@ -1,5 +1,6 @@
-// Turns the key groups (key_groups.h) that appear in two windows in a row into co-location rules, and chooses
-// their slots (docs/internals/colocation.md). A poor rule costs speed or balance, but never a wrong answer.
+// Makes co-location rules of the key groups that appear in two windows in a row, and of the quiet queues that
+// appear in any two, and chooses their slots (docs/internals/colocation.md). A poor rule costs speed or
+// balance, but never a wrong answer.
 //
 // Thread rule: one thread.
 #pragma once
@@ -8,6 +9,7 @@
 
 #include "cluster/ring/ring.h"
 #include "transaction/key_groups.h"
+#include "transaction/quiet_queues.h"
 
 namespace torc {
 
@@ -26,10 +28,13 @@ class RuleLearner {
     /// Returns the rules to add. It asks only about the candidate_prefixes() of the window before.
     std::vector<ColocationRule> end_window(const SampleWindow& window, const RingTable& ring,
                                            const FactsOf& facts_of);
+    /// Those that have no rule yet are namespaces (key_namespace.h).
     std::set<std::string> candidate_prefixes() const;
 
   private:
     KeyGroups candidates_;
+    QuietQueues quiet_queues_;
+    QuietQueues::Queues quiet_candidates_;
 };
 
 }  // namespace torc

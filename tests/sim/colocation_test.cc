@@ -347,6 +347,35 @@ TEST_P(KeyMoves, TheRingLearnsABusyQueue) {
 INSTANTIATE_TEST_SUITE_P(Leaderless, KeyMoves, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Linearizable, KeyMoves, testing::Values(true));
 
+class LearnedRules : public LeaderClientsFixture {
+  protected:
+    LearnedRules() : LeaderClientsFixture({.anti_entropy_seconds = 60, .threads = 2}, 5) {}
+};
+
+TEST_F(LearnedRules, CoverQuietQueuesAndWidePopsButNoNamespace) {
+    const std::string add_job =
+        "EVAL \"for i = 1, 5 do redis.call('SET', ARGV[1] .. i, 1) end redis.call('INCR', KEYS[1])\" 2";
+    const std::string log_in = "EVAL \"redis.call('SET', KEYS[1], 1) redis.call('INCR', KEYS[2])\" 2";
+    std::string pop = "LMPOP 80";
+    for (int i = 0; i < 80; ++i) pop += fmt::format(" list:{}", i);
+    const Connection client = connect(0);
+    const auto has_rule = [&](std::string_view key) { return ring(0).colocation.rules.find(key) != nullptr; };
+    for (int round = 0; round < 60 && !(has_rule("bull:q1:id") && has_rule("list:79")); ++round) {
+        for (int i = 0; i < 12; ++i) {
+            write(client, {fmt::format("{} app:{}x{} app:logins", log_in, round, i), "GET bull:q0:id",
+                           "GET bull:q0:1", "GET bull:q0:2"});
+            if (i % 4 == round % 4)
+                write(client, {fmt::format("{0} bull:q{1}:id bull:q{1}:wait bull:q{1}:", add_job, i)});
+        }
+        write(client, {pop + " LEFT", pop + " LEFT"});
+        cluster_.run_for(700 * kMs);
+    }
+    EXPECT_TRUE(has_rule("bull:q1:id"));
+    EXPECT_TRUE(has_rule("list:79"));
+    EXPECT_FALSE(has_rule("bull:q0:id"));  // other commands use it much more
+    EXPECT_FALSE(has_rule("app:logins"));
+}
+
 class KeysOfTwoDatacenters : public LeaderClientsFixture {
   protected:
     KeysOfTwoDatacenters()

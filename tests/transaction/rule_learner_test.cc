@@ -10,6 +10,8 @@ namespace {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
+using testing::SizeIs;
+using Keys = std::vector<std::string>;
 
 class RuleLearning : public testing::Test {
   protected:
@@ -25,7 +27,7 @@ class RuleLearning : public testing::Test {
         for (int i = 0; i < count; ++i) {
             SampledKeys keys;
             for (const std::string& key : keys_of(next_++)) keys[key] = bytes_[key];
-            if (sampler.count()) sampler.add(keys);
+            if (sampler.count(keys.size())) sampler.add({keys, finds_keys_});
         }
         const std::set<std::string> counted = learner_.candidate_prefixes();
         apply({learner_.end_window(sampler.end_window(), RingTable(ring_), [&](const std::string& prefix) {
@@ -58,6 +60,29 @@ class RuleLearning : public testing::Test {
         };
     }
 
+    /// The runs of a script with nine keys take turns among the queues.
+    static Transaction wide_jobs(int queues, const std::string& parent = "bull:") {
+        return [queues, parent](int number) {
+            const std::string prefix = fmt::format("{}q{}-mail:", parent, number % queues);
+            Keys keys{fmt::format("{}job:{}", prefix, number)};
+            for (const char* name : {"wait", "paused", "meta", "id", "active", "delayed", "events", "marker"})
+                keys.push_back(prefix + name);
+            return keys;
+        };
+    }
+    /// Each ID passes through all the transactions, where it replaces `@`.
+    static Transaction in_turn(const std::vector<Keys>& transactions) {
+        return [transactions](int number) {
+            const auto [id, turn] = std::div(number, static_cast<int>(transactions.size()));
+            Keys keys = transactions[static_cast<size_t>(turn)];
+            for (std::string& key : keys)
+                if (const size_t at = key.find('@'); at != std::string::npos)
+                    key.replace(at, 1, fmt::format("{}-4f", id));
+            return keys;
+        };
+    }
+
+    bool finds_keys_ = true;
     RingState ring_ = found_ring(1, 3, {1, "dc", "rack", 4});
     RuleLearner learner_;
     RuleLearner::PrefixFacts facts_;
@@ -73,7 +98,7 @@ TEST_F(RuleLearning, RecurringKeysGetExactRulesInTheSecondWindow) {
 }
 
 TEST_F(RuleLearning, TwentyQueuesGetAPrefixEachAndSpreadEvenly) {
-    EXPECT_THAT(learn(5000, jobs(20)), testing::AllOf(testing::SizeIs(20), testing::Contains("bull:q7:*")));
+    EXPECT_THAT(learn(5000, jobs(20)), testing::AllOf(SizeIs(20), testing::Contains("bull:q7:*")));
     const RingTable table(ring_);
     std::map<NodeId, int> queues;
     for (const ColocationRule& rule : ring_.colocation.rules.all())
@@ -93,6 +118,109 @@ TEST_F(RuleLearning, RandomKeysAndHashTagsAreLeftAlone) {
         learn(100,
               [](int number) { return std::vector<std::string>{"users", fmt::format("user:{}", number)}; }),
         IsEmpty());
+}
+
+TEST_F(RuleLearning, KeysThatOnlyMeetAnIndexStaySpreadOut) {
+    const Keys login{"app:session:@", "app:sessions"};
+    const Keys counted_login{"app:session:@", "app:user:@", "app:sessions", "app:expiries", "app:logins"};
+    for (const bool finds_keys : {false, true})
+        for (const int count : {80, 5000}) {
+            finds_keys_ = finds_keys;
+            EXPECT_THAT(learn(count, in_turn({login})), IsEmpty());
+            EXPECT_THAT(learn(count, in_turn({counted_login})), IsEmpty());
+            EXPECT_THAT(learn(count, in_turn({login, login, login})), IsEmpty());
+            EXPECT_THAT(learn(count, in_turn({login, {"app:session:@", "app:cart:@"}})), IsEmpty());
+        }
+    finds_keys_ = false;
+    EXPECT_THAT(learn(1000, in_turn({{"cache:@", "cache:index"}})), IsEmpty());
+}
+
+TEST_F(RuleLearning, RandomKeysThatMeetASharedKeyStaySpreadOut) {
+    finds_keys_ = false;
+    Rng rng(1);
+    for (const uint64_t users : {400, 1000, 100'000}) {
+        const auto user = [&] { return fmt::format("app:user:{}", rng.below(users)); };
+        EXPECT_THAT(learn(1000, [&](int) { return Keys{user(), "app:config"}; }), IsEmpty()) << users;
+        EXPECT_THAT(learn(1000, [&](int) { return Keys{user(), user(), "app:ledger"}; }), IsEmpty()) << users;
+    }
+}
+
+TEST_F(RuleLearning, AFewKeysInASecondStageMakeNoQueue) {
+    finds_keys_ = false;
+    const Keys login{"app:session:@", "app:sessions"}, guest{"app:session:@-guest", "app:sessions"};
+    const Keys visitor{"app:session:@-visitor", "app:sessions"};
+    EXPECT_THAT(learn(1000, in_turn({login, guest, guest, visitor, {"app:session:@", "app:admins"}})),
+                IsEmpty());
+}
+
+const Keys kRqEnqueue{"rq:job:@", "rq:queues", "rq:queue:default"};
+const Keys kRqStart{"rq:job:@", "rq:worker:a", "rq:wip:default"};
+const Keys kRqFinish{"rq:job:@",    "rq:job:@:dependents", "rq:results:@",
+                     "rq:worker:a", "rq:wip:default",      "rq:finished:default"};
+
+TEST_F(RuleLearning, TheNodeOfAnRqWorkerLearnsItsNamespace) {
+    finds_keys_ = false;
+    EXPECT_THAT(learn(60, in_turn({kRqStart, kRqFinish, {"rq:worker:a", "rq:suspended"}})),
+                ElementsAre("rq:*"));
+}
+
+TEST_F(RuleLearning, APrefixCoversOnlyTheJobsAndLaterKindsOfKeysJoinThem) {
+    finds_keys_ = false;
+    EXPECT_THAT(learn(200, in_turn({kRqEnqueue, kRqStart})),
+                ElementsAre("rq:job:*", "rq:queue:default", "rq:queues", "rq:wip:default", "rq:worker:a"));
+    EXPECT_THAT(learn(300, in_turn({kRqEnqueue, kRqStart, kRqFinish})),
+                testing::IsSupersetOf({"rq:job:*", "rq:results:*", "rq:finished:default"}));
+    for (const ColocationRule& rule : ring_.colocation.rules.all())
+        EXPECT_EQ(rule.slot, slot_of("rq:queues")) << rule.keys.text;
+}
+
+TEST_F(RuleLearning, AScriptWithManyOwnKeysGetsTheirNamespaceWhateverItsJobsAreCalled) {
+    EXPECT_THAT(learn(20, wide_jobs(1)), ElementsAre("bull:q0-mail:*"));
+}
+
+TEST_F(RuleLearning, EightyListsOfOnePopShareASlot) {
+    Keys lists;
+    for (int i = 0; i < 80; ++i) lists.push_back(fmt::format("queue:{}", i));
+    EXPECT_THAT(learn(1000, always(lists)), SizeIs(80));
+    for (const std::string& list : lists) EXPECT_EQ(slot_of(list), slot_of(lists.front()));
+}
+
+TEST_F(RuleLearning, AQuietQueueGetsARuleWhenASecondWindowShowsIt) {
+    EXPECT_THAT(learn(100, wide_jobs(200)), IsEmpty());
+    EXPECT_THAT(run(197, wide_jobs(200)), SizeIs(197));
+    EXPECT_THAT(run(3, wide_jobs(200)), SizeIs(200));
+    std::set<ShardId> shards;
+    for (const ColocationRule& rule : ring_.colocation.rules.all()) shards.insert(shard_of(rule.slot));
+    EXPECT_THAT(shards, SizeIs(200));
+}
+
+TEST_F(RuleLearning, QuietQueuesNeedSiblingsAndScriptsThatFindManyKeys) {
+    EXPECT_THAT(learn(7, wide_jobs(7)), IsEmpty());
+    EXPECT_THAT(learn(50, wide_jobs(50, "")), IsEmpty());
+    EXPECT_THAT(learn(50, wide_jobs(50, "{tag}:")), IsEmpty());
+    EXPECT_THAT(learn(50, jobs(50)), IsEmpty());
+    finds_keys_ = false;
+    EXPECT_THAT(learn(50, wide_jobs(50)), IsEmpty());
+    finds_keys_ = true;
+    facts_ = {.ordinary_uses = 100};
+    EXPECT_THAT(learn(8, wide_jobs(8)), IsEmpty());
+    facts_ = {};
+    EXPECT_THAT(run(8, wide_jobs(8)), SizeIs(8));
+}
+
+TEST_F(RuleLearning, AQuietQueueIsForgottenAfterAMinute) {
+    run(8, wide_jobs(8));
+    for (int i = 0; i < 15; ++i) run(0, {});
+    EXPECT_THAT(learner_.candidate_prefixes(), IsEmpty());
+    EXPECT_THAT(run(8, wide_jobs(8)), IsEmpty());
+}
+
+TEST_F(RuleLearning, QuietQueuesLeaveRoomForBusyOnes) {
+    learn(100, always({"a", "b"}));
+    for (int i = 0; i < 3; ++i) learn(1000, wide_jobs(1000));
+    EXPECT_THAT(ring_.colocation.rules.all(), SizeIs(QuietQueues::kMaxRules));
+    EXPECT_THAT(learner_.candidate_prefixes(), IsEmpty());
+    EXPECT_THAT(learn(100, jobs(1)), testing::IsSupersetOf({"a", "b", "bull:q0:*"}));
 }
 
 TEST_F(RuleLearning, ALargeOrOtherwiseBusyPrefixStaysSpreadOut) {

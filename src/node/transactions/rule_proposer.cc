@@ -3,6 +3,7 @@
 #include "control/control_plane.h"
 #include "engine/key_cursor.h"
 #include "repl/paged/paged_cell.h"
+#include "transaction/key_namespace.h"
 
 namespace torc {
 namespace {
@@ -12,15 +13,22 @@ constexpr int64_t kLearningWindowMs = 4000;
 /// doubles up to this, and starts again after four times as long without one.
 constexpr int64_t kMaxProposalPauseMs = 300'000;
 
+/// Adds to the counters of the key's namespaces. There may be hundreds of others.
+void add_to_namespaces(auto& counters, std::string_view key, uint64_t amount) {
+    for_each_namespace(key.substr(0, RulePattern::kMaxBytes), [&](std::string_view prefix) {
+        if (const auto counter = counters.find(prefix); counter != counters.end()) counter->second += amount;
+    });
+}
+
 }  // namespace
 
 void sample_transaction(const ExecutorParts& parts, const FetchedData& fetched, const WatchedKeys* watched,
-                        bool /*finds_keys*/) {
+                        bool finds_keys) {
     const Colocation& colocation = parts.peers.plans.ring().state().colocation;
     TransactionSampler& sampler = parts.peers.cluster.transactions->sampler;
     const size_t count = fetched.keys().size() + (watched != nullptr ? watched->versions.size() : 0);
     if (!colocation.learns || colocation.is_changing() || fetched.listings() != 0 || count < 2 ||
-        count > TransactionSampler::kMaxKeysPerSample || !sampler.count())
+        count > TransactionSampler::kMaxKeysPerSample || !sampler.count(count))
         return;
     SampledKeys keys;
     // No pattern is longer, so the rest of a key makes no difference.
@@ -31,16 +39,13 @@ void sample_transaction(const ExecutorParts& parts, const FetchedData& fetched, 
         entry_of(split_cell_name(name).key) = key.cell.empty() ? 0 : cell_weight(key.cell);
     if (watched != nullptr)
         for (const auto& [key, versions] : watched->versions) (void)entry_of(key.second);
-    if (keys.size() > 1) sampler.add(std::move(keys));
+    if (keys.size() > 1) sampler.add({std::move(keys), finds_keys});
 }
 
 void RuleProposer::count_ordinary_command(const RouteInput& in) const {
     // This node sees only its share of the commands of other nodes' clients.
     const uint64_t weight = in.is_from_client() ? 1 : parts_.peers.plans.ring().state().members.size();
-    parts_.rules.for_each_key(in, [&](std::string_view key) {
-        for (auto& [prefix, uses] : *uses_)
-            if (key.starts_with(prefix)) uses.fetch_add(weight, std::memory_order_relaxed);
-    });
+    parts_.rules.for_each_key(in, [&](std::string_view key) { add_to_namespaces(*uses_, key, weight); });
 }
 
 void RuleProposer::on_timer() {
@@ -57,7 +62,7 @@ void RuleProposer::end_window() {
     if (!ring.traits().has_transactions || ring.state().has_several_datacenters()) {
         learner_ = {};
     } else if (!std::exchange(is_window_spoiled_, false)) {
-        std::map<std::string, uint64_t> bytes;
+        PrefixBytes bytes;
         const auto facts_of = [&](const std::string& prefix) {
             if (bytes.empty()) bytes = bytes_of_prefixes();
             const bool may_grow = bytes.at(prefix) <= max_bytes_of_cached_prefix().value_or(UINT64_MAX) / 4;
@@ -107,7 +112,7 @@ std::vector<RulePattern> RuleProposer::outgrown_prefixes() const {
 
 /// Estimates the data under each counted prefix from its share of the keys in memory, in some slots of this
 /// node.
-std::map<std::string, uint64_t> RuleProposer::bytes_of_prefixes() const {
+RuleProposer::PrefixBytes RuleProposer::bytes_of_prefixes() const {
     constexpr uint64_t kEnoughKeys = 4096;
     const ClusterCore& cluster = parts_.peers.cluster;
     const RingTable& ring = parts_.peers.plans.ring();
@@ -115,14 +120,13 @@ std::map<std::string, uint64_t> RuleProposer::bytes_of_prefixes() const {
     ShardSet typical = ring.owned(cluster.self);
     for (const ColocationRule& rule : ring.state().colocation.rules.all()) typical.reset(shard_of(rule.slot));
 
-    std::map<std::string, uint64_t> found;
+    PrefixBytes found;
     for (const auto& [prefix, uses] : *uses_) found[prefix] = 0;
     uint64_t keys = 0, bytes = 0;
     const auto count = [&](const WalkedKey& key) {
         if (!key.has_name()) return;
         ++keys;
-        for (auto& [prefix, matches] : found)
-            matches += split_cell_name(key.key).key.starts_with(prefix) ? 1 : 0;
+        add_to_namespaces(found, split_cell_name(key.key).key, 1);
     };
     for_each_shard(typical, [&](ShardId shard) {
         bytes += static_cast<uint64_t>(std::max<int64_t>(cluster.cells[shard].bytes.load(), 0));

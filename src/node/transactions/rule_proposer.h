@@ -24,11 +24,13 @@ class RuleProposer {
     void count_ordinary_command(const RouteInput& in) const;
 
   private:
+    using PrefixBytes = std::map<std::string, uint64_t, std::less<>>;
+
     void end_window();
     void propose(ColocationEdit edit);
     std::optional<uint64_t> max_bytes_of_cached_prefix() const;
     std::vector<RulePattern> outgrown_prefixes() const;
-    std::map<std::string, uint64_t> bytes_of_prefixes() const;
+    PrefixBytes bytes_of_prefixes() const;
 
     ExecutorParts& parts_;
     std::shared_ptr<PrefixUses> uses_;

@@ -84,11 +84,11 @@ class Colocation(EndingTestCase):
         self.assertEqual(learns_within(60), ["a", "b"])
 
     def test_a_cache_that_outgrows_its_slot_is_spread_again(self):
+        add_entry = "redis.call('SET', ARGV[1], ARGV[2]) redis.call('SADD', KEYS[1], ARGV[1])"
         numbers = itertools.count()
 
         def fill(size):
-            key = f"cache:{next(numbers)}"
-            self.client.pipeline([("MULTI",), ("SET", key, "x" * size), ("SADD", "cache:index", key), ("EXEC",)])
+            self.client.call("EVAL", add_entry, 1, "cache:index", f"cache:{next(numbers)}", "x" * size)
             return list(rules_of(self.nodes[0]))
 
         for node in self.nodes:
