@@ -40,7 +40,7 @@ std::vector<Datacenter> datacenters_of(std::span<const RingMember> members, std:
     return all;
 }
 
-PlacementRule::PlacementRule(const Circle& circle, std::span<const uint16_t> racks,
+PlacementRule::PlacementRule(std::span<const LocalNode> circle, std::span<const uint16_t> racks,
                              uint32_t replication_factor)
     : racks_(racks),
       firsts_(2 * racks.size()),
@@ -59,13 +59,13 @@ PlacementRule::PlacementRule(const Circle& circle, std::span<const uint16_t> rac
     distinct_ = std::min(replicas_, racks_there);
 }
 
-unsigned PlacementRule::scan(const Circle& circle, unsigned shard, unsigned wanted) {
+unsigned PlacementRule::scan(std::span<const LocalNode> circle, unsigned shard, unsigned wanted) {
     ++scan_;
     unsigned met = 0;
     unsigned firsts = 0;
     unsigned others = 0;
-    while (met < kShards && (firsts < distinct_ || firsts + others < wanted)) {
-        const LocalNode node = circle[(shard + met++) % kShards];
+    while (met < circle.size() && (firsts < distinct_ || firsts + others < wanted)) {
+        const LocalNode node = circle[(shard + met++) & (circle.size() - 1)];
         if (node_met_[node] == scan_) continue;
         node_met_[node] = scan_;
         uint32_t& rack_met = rack_met_[racks_[node]];
@@ -80,13 +80,13 @@ unsigned PlacementRule::scan(const Circle& circle, unsigned shard, unsigned want
     return met;
 }
 
-unsigned PlacementRule::pick(const Circle& circle, unsigned shard, LocalNode* list) {
+unsigned PlacementRule::pick(std::span<const LocalNode> circle, unsigned shard, LocalNode* list) {
     const unsigned met = scan(circle, shard, replicas_);
     std::copy_n(firsts_.begin(), replicas_, list);
     return met;
 }
 
-std::span<const LocalNode> PlacementRule::walk(const Circle& circle, unsigned shard) {
+std::span<const LocalNode> PlacementRule::walk(std::span<const LocalNode> circle, unsigned shard) {
     scan(circle, shard, nodes_);
     return {firsts_.data(), nodes_};
 }

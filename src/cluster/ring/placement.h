@@ -31,22 +31,24 @@ std::vector<Datacenter> datacenters_of(std::span<const RingMember> members, std:
 
 /// Reads preference lists off a circle: of each rack the first node met, until there are `replication_factor`
 /// or no more racks; then the others as the walk met them. Has scratch memory: one thread at a time.
+/// A circle may also have one entry for each block of shards. Its length is a power of two.
 class PlacementRule {
   public:
     /// Every node of `circle` has a rack in `racks`. Nodes that have no token don't count.
-    PlacementRule(const Circle& circle, std::span<const uint16_t> racks, uint32_t replication_factor);
+    PlacementRule(std::span<const LocalNode> circle, std::span<const uint16_t> racks,
+                  uint32_t replication_factor);
 
     unsigned replicas() const { return replicas_; }
 
     /// Puts the preference list of `shard` into `list` (replicas() long). Answers how many shards of the
     /// circle, from `shard` on, the list depends on. The circle has the nodes it was built with.
-    unsigned pick(const Circle& circle, unsigned shard, LocalNode* list);
+    unsigned pick(std::span<const LocalNode> circle, unsigned shard, LocalNode* list);
 
     /// The preference list, then the other nodes as the walk meets them.
-    std::span<const LocalNode> walk(const Circle& circle, unsigned shard);
+    std::span<const LocalNode> walk(std::span<const LocalNode> circle, unsigned shard);
 
   private:
-    unsigned scan(const Circle& circle, unsigned shard, unsigned wanted);
+    unsigned scan(std::span<const LocalNode> circle, unsigned shard, unsigned wanted);
 
     std::span<const uint16_t> racks_;
     unsigned nodes_ = 0;     // with tokens

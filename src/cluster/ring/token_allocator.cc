@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <optional>
 
 #include "base/check.h"
 #include "cluster/ring/fair_share.h"
@@ -12,6 +13,12 @@ namespace torc {
 namespace {
 
 constexpr LocalNode kNobody = UINT16_MAX;
+constexpr unsigned kLargestBlock = 16;  // in shards
+/// Blocks are halved until each node comes first in so many, so that a dead node's fall to several others.
+constexpr unsigned kFewestBlocks = 12;
+// The bars of token_allocator.h.
+constexpr int64_t kImbalancePercent = 5;
+constexpr int64_t kExcessMovePercent = 15;
 
 /// Fair shares of all nodes of `datacenter` but `without`, who gets nothing.
 std::vector<FairShare> shares_of(const Datacenter& datacenter, uint32_t replication_factor,
@@ -40,16 +47,17 @@ std::vector<int64_t> weights_of(const std::vector<FairShare>& shares) {
     return weights;
 }
 
-/// Single tokens in turn, by weight: where a search begins whose nodes have held everything so far.
-Circle in_turn(const std::vector<FairShare>& shares) {
+/// Blocks in turn, by weight: where a search begins whose nodes have held everything so far.
+Circle in_turn(const std::vector<FairShare>& shares, unsigned block) {
     Circle circle;
     const std::vector<int64_t> weights = weights_of(shares);
     std::vector<int64_t> credit(shares.size());
     const int64_t all = std::accumulate(weights.begin(), weights.end(), int64_t{0});
-    for (LocalNode& token : circle) {
+    for (unsigned shard = 0; shard < kShards; shard += block) {
         for (size_t node = 0; node < shares.size(); ++node) credit[node] += weights[node];
-        token = static_cast<LocalNode>(std::ranges::max_element(credit) - credit.begin());
-        credit[token] -= all;
+        const auto owner = static_cast<LocalNode>(std::ranges::max_element(credit) - credit.begin());
+        std::fill_n(circle.begin() + shard, block, owner);
+        credit[owner] -= all;
     }
     return circle;
 }
@@ -86,8 +94,32 @@ Circle in_runs(const Datacenter& datacenter, const std::vector<FairShare>& share
     return circle;
 }
 
-unsigned token_count(const FairShare& share) {
-    return static_cast<unsigned>(std::max<int64_t>(share.primaries / kShareUnit, 1));
+unsigned token_count(const FairShare& share, unsigned block) {
+    return static_cast<unsigned>(std::max<int64_t>(share.primaries / kShareUnit / block, 1));
+}
+
+/// The largest block within which the owner of `circle`'s tokens never changes.
+unsigned block_of(const Circle& circle) {
+    unsigned block = kLargestBlock;
+    for (unsigned shard = 1; shard < kShards; ++shard)
+        if (circle[shard] != circle[shard - 1]) block = std::gcd(block, shard);
+    return block;
+}
+
+/// Halves `block` until the TokenSearch that search(block) returns meets the bars, or is one of single shards.
+/// `ideal_move` is in the units of a FairShare; without it, any number of replicas may move.
+template <class Search>
+Circle with_largest_blocks(unsigned block, const std::vector<FairShare>& shares,
+                           std::optional<int64_t> ideal_move, Search search) {
+    for (const FairShare& share : shares)
+        while (block > 1 && share.replicas > 0 && token_count(share, block) < kFewestBlocks) block /= 2;
+    for (;; block /= 2) {
+        const TokenSearch found = search(block);
+        const int64_t moved = found.moved_replicas() * kShareUnit;
+        const bool moves_little = !ideal_move || moved * 100 <= *ideal_move * (100 + kExcessMovePercent);
+        const bool meets_bars = moves_little && found.is_balanced_within(kImbalancePercent);
+        if (meets_bars || block == 1) return found.circle();
+    }
 }
 
 unsigned racks_with_tokens(const Datacenter& datacenter) {
@@ -104,20 +136,23 @@ bool has_tokens_on(const Datacenter& datacenter, uint16_t rack) {
 Circle circle_after_join(const Datacenter& datacenter, LocalNode joiner, uint32_t replication_factor) {
     const std::vector<FairShare> shares = shares_of(datacenter, replication_factor, kNobody);
     if (!datacenter.has_tokens || shares.size() <= replication_factor) return in_runs(datacenter, shares);
-    const unsigned count = token_count(shares[joiner]);
     const bool all_held_everything = shares.size() == replication_factor + 1;
-    Circle start =
-        all_held_everything ? in_turn(shares_of(datacenter, replication_factor, joiner)) : datacenter.circle;
     // A rack more makes replicas change racks all over the circle: a search that gives tokens one by one
     // would begin with a circle that has no list by the new rule.
     const bool spreads_wider = racks_with_tokens(datacenter) < replication_factor &&
                                !has_tokens_on(datacenter, datacenter.racks[joiner]);
-    if (spreads_wider)
-        for (unsigned token = 0; token < count; ++token) start[token * kShards / count] = joiner;
-    TokenSearch search(datacenter.circle, start, datacenter.racks, shares, replication_factor);
-    search.give(joiner, count);
-    search.settle_all();
-    return search.circle();
+    const unsigned largest = all_held_everything ? kLargestBlock : block_of(datacenter.circle);
+    return with_largest_blocks(largest, shares, shares[joiner].replicas, [&](unsigned block) {
+        const unsigned count = token_count(shares[joiner], block);
+        Circle start = datacenter.circle;
+        if (all_held_everything) start = in_turn(shares_of(datacenter, replication_factor, joiner), block);
+        for (unsigned token = 0; spreads_wider && token < count; ++token)
+            std::fill_n(start.begin() + token * (kShards / block) / count * block, block, joiner);
+        TokenSearch search(datacenter.circle, start, datacenter.racks, shares, replication_factor, block);
+        search.give(joiner, count);
+        search.settle_all();
+        return search;
+    });
 }
 
 Circle circle_after_leave(const Datacenter& datacenter, LocalNode leaver, uint32_t replication_factor) {
@@ -136,10 +171,13 @@ Circle circle_after_leave(const Datacenter& datacenter, LocalNode leaver, uint32
         }
         next = start[shard];
     }
-    TokenSearch search(datacenter.circle, start, datacenter.racks, shares, replication_factor);
-    search.settle(freed);
-    search.settle_all();
-    return search.circle();
+    const int64_t ideal_move = shares_of(datacenter, replication_factor, kNobody)[leaver].replicas;
+    return with_largest_blocks(block_of(datacenter.circle), shares, ideal_move, [&](unsigned block) {
+        TokenSearch search(datacenter.circle, start, datacenter.racks, shares, replication_factor, block);
+        search.settle(freed);
+        search.settle_all();
+        return search;
+    });
 }
 
 /// `tokens` with those of `datacenter` replaced.
@@ -195,10 +233,15 @@ std::vector<Token> tokens_after_factor_change(std::span<const RingMember> member
     for (const Datacenter& datacenter : datacenters_of(members, tokens)) {
         if (datacenter.nodes.size() <= next_factor) continue;  // each node will hold everything
         const std::vector<FairShare> shares = shares_of(datacenter, next_factor, kNobody);
-        const Circle start = shares.size() <= present_factor ? in_turn(shares) : datacenter.circle;
-        TokenSearch search(start, start, datacenter.racks, shares, next_factor);
-        search.settle_all();
-        next = with_circle(next, datacenter, &search.circle());
+        const bool all_held_everything = shares.size() <= present_factor;
+        const unsigned largest = all_held_everything ? kLargestBlock : block_of(datacenter.circle);
+        const Circle circle = with_largest_blocks(largest, shares, std::nullopt, [&](unsigned block) {
+            const Circle start = all_held_everything ? in_turn(shares, block) : datacenter.circle;
+            TokenSearch search(start, start, datacenter.racks, shares, next_factor, block);
+            search.settle_all();
+            return search;
+        });
+        next = with_circle(next, datacenter, &circle);
     }
     return next;
 }

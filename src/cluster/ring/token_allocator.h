@@ -6,6 +6,11 @@
 // number of shards it holds a replica of. With racks (and datacenters) the placement rule of ring.h decides
 // who holds what, so the allocator has to look at preference lists, not at token ranges alone. Deterministic:
 // the same arguments give the same tokens on every node.
+//
+// CLUSTER SLOTS has a range for each run of shards with one preference list, so tokens are placed in blocks
+// of up to 16 shards. A change halves the blocks where that is needed to meet the bars, or to keep each
+// node's first replicas within 1.05 of its share. Joining blocks would move data, so they grow again only
+// after all nodes have held everything.
 #pragma once
 
 #include <cstdint>

@@ -4,8 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 
 #include "base/random/rng.h"
@@ -42,6 +44,15 @@ double primaries_over_mean(const RingState& ring) {
     for (unsigned shard = 0; shard < kShards; ++shard)
         most = std::max(most, ++first[table.owners(static_cast<ShardId>(shard)).front()]);
     return most * static_cast<double>(ring.members.size()) / kShards;
+}
+
+/// Runs of shards with the same preference list. Each takes about 250 bytes of CLUSTER SLOTS.
+unsigned ranges_of(const RingState& ring) {
+    const RingTable table(ring);
+    unsigned ranges = 1;
+    for (ShardId shard = 1; shard < kShards; ++shard)
+        ranges += !std::ranges::equal(table.owners(shard), table.owners(static_cast<ShardId>(shard - 1)));
+    return ranges;
 }
 
 /// No repeats, N of each datacenter, as many racks as can be, and tokens in order, one a shard and
@@ -101,7 +112,7 @@ void check_bars(const RingState& before, const RingState& moving, const RingStat
     }
     if (after.members.size() < 3 || after.members.size() > 32) return;
     EXPECT_LE(balance_of(after).worst_over_mean, 1.05) << after.members.size();
-    EXPECT_LE(primaries_over_mean(after), 1.10) << after.members.size();
+    EXPECT_LE(primaries_over_mean(after), 1.05) << after.members.size();
 }
 
 RingState checked_join(const RingState& ring, const RingMember& joiner) {
@@ -149,6 +160,49 @@ TEST(TokenAllocator, AnyOrderOfJoinsAndLeavesStaysWithinTheBars) {
         }
         expect_well_placed(ring);
     }
+}
+
+TEST(TokenAllocator, ANewRingOfFiveHasFewRangesInEveryOrderOfIds) {
+    std::array<NodeId, 5> ids = {1, 2, 3, 4, 5};
+    do {
+        SCOPED_TRACE(testing::PrintToString(ids));
+        RingState ring = found_ring(1, 3, {ids[0], "dc1", "rack1", 16});
+        for (const NodeId id : std::span(ids).subspan(1)) ring = checked_join(ring, {id, "dc1", "rack1", 16});
+        ASSERT_LE(ranges_of(ring), 64u);
+    } while (std::ranges::next_permutation(ids).found);
+}
+
+TEST(TokenAllocator, RangesGrowWithTheNumberOfNodes) {
+    for (const uint64_t racks : {1, 2, 3, 5}) {
+        Rng rng(racks);
+        RingState ring = found_ring(1, 3, {rng.next(), "dc1", "rack0", 16});
+        for (uint64_t i = 1; i < 16; ++i) {
+            ring = join(ring, {rng.next(), "dc1", fmt::format("rack{}", i % racks), 16});
+            EXPECT_LE(ranges_of(ring), std::max<size_t>(128, 24 * ring.members.size())) << racks << " " << i;
+            EXPECT_LE(primaries_over_mean(ring), 1.05) << racks << " " << i;
+        }
+    }
+}
+
+TEST(TokenAllocator, ALowerFactorShardsARingInBlocks) {
+    Rng rng(1);
+    RingState ring = found_ring(1, 5, equal_node(rng));
+    while (ring.members.size() < 5) ring = join(ring, equal_node(rng));
+    ring = *finish_move(*begin_factor_change(ring, 3));
+    expect_well_placed(ring);
+    EXPECT_LE(ranges_of(ring), 64u);
+    EXPECT_LE(balance_of(ring).worst_over_mean, 1.05);
+}
+
+TEST(TokenAllocator, ARingOfSingleShardsIsNotRebuiltInBlocks) {
+    RingState ring = found_ring(1, 3, {1, "dc1", "rack1", 16});
+    for (NodeId id = 2; id <= 4; ++id) ring.members.push_back({id, "dc1", "rack1", 16});
+    for (Token& token : ring.tokens) token.owner = 1 + token.shard % 4;
+    const RingState five = checked_join(ring, {5, "dc1", "rack1", 16});
+    unsigned kept = 0;
+    for (ShardId shard = 0; shard < kShards; ++shard) kept += five.tokens[shard] == ring.tokens[shard];
+    EXPECT_GE(kept, kShards * 3 / 4);
+    checked_leave(five, 2);
 }
 
 TEST(TokenAllocator, UpToThreeNodesOnlyTheNewcomerGains) {
