@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <limits>
 #include <map>
 #include <set>
 
@@ -102,10 +103,29 @@ void check_placement(const Survey& survey, HealthFindings& findings) {
                      "Wait until TORC.RING shows no move before you stop a node.");
 }
 
+void check_colocation(const Survey& survey, HealthFindings& findings) {
+    constexpr double kMinKeys = 10'000;  // fewer are no burden, and an idle job queue may keep as many
+    constexpr double kMaxImbalance = 1.5;
+    double fewest = std::numeric_limits<double>::infinity();
+    for (const SurveyedNode& node : survey.nodes)
+        if (node.holds_keys && node.has("keys_held")) fewest = std::min(fewest, node.number("keys_held"));
+    for (const SurveyedNode& node : survey.nodes) {
+        const double held = node.number("keys_held"), in_slot = node.number("largest_slot_keys");
+        if (in_slot < kMinKeys || in_slot <= held / 2 || held <= fewest * kMaxImbalance) continue;
+        const auto slot = static_cast<int64_t>(node.number("largest_slot"));
+        if (const SlotRules::Description rule = survey.rules.describe(slot); rule.has_prefix)
+            findings.add(Severity::warning, HealthCheck::colocation,
+                         fmt::format("The ring is unbalanced by {}: most of the node's keys are in slot {}.",
+                                     rule.name, slot),
+                         rule.remedy, node.address);
+    }
+}
+
 }  // namespace
 
 void check_cluster(const Survey& survey, HealthFindings& findings) {
-    for (const auto check : {check_versions, check_settings, check_clocks, check_seeds, check_placement})
+    for (const auto check :
+         {check_versions, check_settings, check_clocks, check_seeds, check_placement, check_colocation})
         check(survey, findings);
 }
 

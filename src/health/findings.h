@@ -22,6 +22,7 @@ enum class HealthCheck : uint8_t {
     members,
     seeds,
     placement,
+    colocation,
     versions,
     settings,
     clocks,
@@ -36,10 +37,10 @@ enum class HealthCheck : uint8_t {
     certificates
 };
 /// Scripts rely on these names.
-inline constexpr std::array<std::string_view, 17> kHealthCheckNames = {
-    "copies",   "consistency", "members",  "seeds",  "placement",   "versions",
-    "settings", "clocks",      "disk",     "damage", "import",      "persistence",
-    "memory",   "clients",     "password", "backup", "certificates"};
+inline constexpr std::array<std::string_view, 18> kHealthCheckNames = {
+    "copies",      "consistency", "members", "seeds",    "placement", "colocation",
+    "versions",    "settings",    "clocks",  "disk",     "damage",    "import",
+    "persistence", "memory",      "clients", "password", "backup",    "certificates"};
 
 struct HealthFinding {
     Severity severity = Severity::warning;

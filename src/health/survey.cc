@@ -90,7 +90,8 @@ void SurveyedNode::take_answer(std::string_view reply) {
 }
 
 std::vector<std::vector<std::string>> Survey::first_questions() {
-    return {{"INFO", "default", "doctor"}, {"TORC.RING"}, {"TORC.MEMBERS"}};
+    return {
+        {"INFO", "default", "doctor"}, {"TORC.RING"}, {"TORC.MEMBERS"}, {"TORC.RING", "COLOCATE", "LIST"}};
 }
 
 Result<Survey> Survey::begin(std::span<const std::string> replies) {
@@ -114,6 +115,7 @@ Result<Survey> Survey::begin(std::span<const std::string> replies) {
     survey.is_moving = !ring["move"].is_null;
     survey.is_all_linearizable =
         std::ranges::count(ring["linearizable"].items, std::string(), &ReplyTree::text) != 0;
+    survey.rules = SlotRules(reply_tree(replies[3]));
     for (const ReplyTree& share : ring["members"].items) add_member(survey, share, members, first);
     return survey;
 }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "health/slot_rules.h"
 
 namespace torc {
 
@@ -54,6 +55,7 @@ struct Survey {
     std::string ring_failure;
     size_t replication_factor = 1;
     bool has_one_coordinator = false, is_moving = false, is_all_linearizable = false;
+    SlotRules rules;
     std::vector<SurveyedNode> nodes;  // the single server, or the members of the ring
     std::vector<size_t> to_ask;       // indexes of the nodes that are worth a question()
 

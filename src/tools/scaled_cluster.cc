@@ -10,6 +10,7 @@
 #include "base/random/secure_random.h"
 #include "base/types.h"
 #include "cluster/wire/slots.h"
+#include "health/slot_rules.h"
 #include "tools/command.h"
 
 namespace torc {
@@ -27,9 +28,15 @@ ScalingNode::Role role_in(const std::string& text) {
     return text == "leaving" ? Role::leaving : Role::outside;
 }
 
-double largest_share_of(const std::vector<double>& parts) {
-    const double sum = std::reduce(parts.begin(), parts.end());
-    return sum == 0 ? 0 : std::ranges::max(parts) / sum;
+SlotShare largest_share_of(const std::vector<double>& by_slot, const SlotRules& rules) {
+    const double sum = std::reduce(by_slot.begin(), by_slot.end());
+    if (sum == 0) return {};
+    const auto largest = std::ranges::max_element(by_slot);
+    const auto slot = largest - by_slot.begin();
+    const SlotRules::Description rule = rules.describe(slot);
+    return {
+        *largest / sum,
+        rule.name.empty() ? "" : fmt::format("Slot {} has the keys of {}. {}", slot, rule.name, rule.remedy)};
 }
 
 }  // namespace
@@ -172,8 +179,11 @@ Result<void> ScaledCluster::measure_slots(ScalingStatus& status) {
     // The autoscaler's own lease is no load, even if it is all that the slots have seen.
     keys[key_slot(kLeadKey)] = std::max(0.0, keys[key_slot(kLeadKey)] - 1);
     recent_cpu_us[key_slot(kLeadKey)] = recent_cpu_us[key_slot(kStepKey)] = 0;
-    status.slot_share_of_keys = largest_share_of(keys);
-    status.slot_share_of_load = largest_share_of(recent_cpu_us);
+    const auto list = ask({"TORC.RING", "COLOCATE", "LIST"});
+    if (!list && list.error().kind != ErrorKind::refused) return fail(list.error());
+    const SlotRules rules = list ? SlotRules(*list) : SlotRules();
+    status.largest_slot = largest_share_of(keys, rules);
+    status.busiest_slot = largest_share_of(recent_cpu_us, rules);
     return {};
 }
 

@@ -22,7 +22,7 @@ class ScaledCluster {
     Result<bool> hold_lead(int64_t for_ms);
     /// Fails if a live node doesn't report its state.
     Result<ScalingStatus> status();
-    /// Adds the slots' shares. The share of the load covers the time since the last call, and needs
+    /// Adds the slots' shares and rules. The share of the load covers the time since the last call, and needs
     /// cluster-slot-stats-enabled.
     Result<void> measure_slots(ScalingStatus& status);
 

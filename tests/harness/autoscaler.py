@@ -64,7 +64,7 @@ def configure(cluster, settings):
     script = pathlib.Path(cluster.root, "machines")
     script.write_text(MACHINES.format(tests=str(pathlib.Path(__file__).resolve().parents[1])))
     script.chmod(0o755)
-    command = " ".join([str(script), cluster.root, os.path.abspath(cluster.binary), *cluster.options])
+    command = " ".join([str(script), str(cluster.root), os.path.abspath(cluster.binary), *cluster.options])
     nodes = " ".join(f"127.0.0.1:{node.port}" for node in cluster.nodes)
     lines = [f"nodes {nodes}", f"start-command {command}", f"stop-command {command}",
              "grow-after 2", "shrink-after 6", "retry-after 5", "interval 1", *settings]

@@ -142,6 +142,27 @@ TEST_F(DiagnosisTest, TheOddClockIsBlamedEvenOnTheFirstNode) {
     EXPECT_THAT(diagnose(survey_).findings[0].nodes, ElementsAre("host0:1"));
 }
 
+TEST_F(DiagnosisTest, ARuleIsNamedIfItsSlotMakesSomeNodesMuchFuller) {
+    const auto place = [&](int in_slot, int spread, std::string_view pattern = "app:*", size_t nodes = 5) {
+        form(nodes, 3, fmt::format("keys_held:{}", spread));
+        survey_.rules = SlotRules(
+            reply_tree(fmt::format("%1\r\n+rules\r\n*1\r\n%2\r\n+keys\r\n+{}\r\n+slot\r\n:7\r\n", pattern)));
+        for (size_t i = 0; i < 3; ++i)
+            survey_.nodes[i].take_answer(healthy_info(fmt::format(
+                "keys_held:{}\nlargest_slot:7\nlargest_slot_keys:{}", in_slot + spread, in_slot)));
+        return found();
+    };
+    EXPECT_EQ(place(9'999, 0), "");
+    EXPECT_EQ(place(20'000, 20'000), "");
+    EXPECT_EQ(place(20'000, 0, "tag"), "");  // its keys would stay together without the rule
+    EXPECT_EQ(place(20'000, 0, "app:*", 3), "");
+    ASSERT_EQ(place(20'000, 19'000), "warning colocation;");
+    const HealthFinding finding = diagnose(survey_).findings[0];
+    EXPECT_THAT(finding.problem, HasSubstr(R"(rule "app:*": most of the node's keys are in slot 7)"));
+    EXPECT_THAT(finding.remedy, HasSubstr(R"(TORC.RING COLOCATE REMOVE "app:*")"));
+    EXPECT_THAT(finding.nodes, ElementsAre("host0:1", "host1:1", "host2:1"));
+}
+
 TEST_F(DiagnosisTest, ItSaysWhatItCouldNotCheck) {
     form(3);
     survey_.nodes[1].info.erase("password_required");
@@ -163,13 +184,14 @@ TEST(SurveyTest, ANewNodeAtAMembersAddressIsNoticed) {
     const std::vector<std::string> replies = {
         healthy_info("node_id:a"), "%1\r\n+members\r\n*1\r\n%1\r\n+id\r\n+old\r\n",
         "*2\r\n%3\r\n+id\r\n+old\r\n+client\r\n+host:1\r\n+state\r\n+down\r\n"
-        "%3\r\n+id\r\n+new\r\n+client\r\n+host:1\r\n+state\r\n+alive\r\n"};
+        "%3\r\n+id\r\n+new\r\n+client\r\n+host:1\r\n+state\r\n+alive\r\n",
+        "-ERR unknown subcommand\r\n"};
     EXPECT_THAT(diagnose(Survey::begin(replies).value()).as_json(), HasSubstr("a node with another id"));
 }
 
 TEST(SurveyTest, ARefusedRingIsNotTakenForASingleServer) {
     std::vector<std::string> replies = {healthy_info("cluster_enabled:0\nnode_id:a"), "-NOPERM no\r\n",
-                                        "-NOPERM no\r\n"};
+                                        "-NOPERM no\r\n", "-NOPERM no\r\n"};
     EXPECT_EQ(diagnose(Survey::begin(replies).value()).survival, Survival::unknown);
     for (const char* other : {"+redis_version:7\r\n", "-NOPERM no\r\n", "*0\r\n", "junk"}) {
         replies[0] = other;

@@ -1,5 +1,8 @@
 #include "commands/server/info_doctor.h"
 
+#include <algorithm>
+#include <numeric>
+
 #include "base/config/config.h"
 #include "base/text/readable.h"
 #include "commands/acl/user_table.h"
@@ -37,6 +40,14 @@ constexpr std::string_view kDirectivesToSetAlike[] = {"appendfsync",
 /// Their numbers may differ.
 constexpr std::string_view kPortsToOpenAlike[] = {"cluster-client-port", "sentinel-port", "tls-port"};
 
+void write_key_spread(const ClusterView& cluster, InfoText& out) {
+    const std::vector<uint64_t> keys = cluster.keys_by_slot();
+    const auto largest = std::ranges::max_element(keys);
+    out.field("keys_held", std::reduce(keys.begin(), keys.end()));
+    out.field("largest_slot", largest - keys.begin());
+    out.field("largest_slot_keys", *largest);
+}
+
 }  // namespace
 
 void write_doctor_section(NodeView& node, InfoText& out) {
@@ -53,6 +64,7 @@ void write_doctor_section(NodeView& node, InfoText& out) {
     out.field("ring_has_grown", picture.coordinators == Coordinators::grown);
     out.field("members_have_transactions", node.cluster()->figures().members_have_transactions);
     out.field("configured_for_one_coordinator", config.text("cluster-coordinators") == "one");
+    write_key_spread(*node.cluster(), out);
     for (const std::string_view name : kDirectivesToSetAlike)
         out.field(fmt::format("setting_{}", name), readable(config.text(name)));
     for (const std::string_view name : kPortsToOpenAlike)

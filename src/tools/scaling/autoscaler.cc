@@ -23,6 +23,10 @@ bool has_spares(const ScalingStatus& status) {
     return std::ranges::any_of(status.nodes, &ScalingNode::is_spare);
 }
 
+bool is_sharded(const ScalingStatus& status) {
+    return !status.has_one_coordinator && members_of(status) > status.replicas;
+}
+
 /// Returns why the cluster must not be changed now, or "".
 std::string why_not_well(const ScalingStatus& status) {
     for (const ScalingNode& node : status.nodes)
@@ -39,7 +43,7 @@ std::string why_not_well(const ScalingStatus& status) {
 struct Measure {
     double ScalingNode::* value;
     double ScalingRules::* threshold;
-    double ScalingStatus::* slot_share;
+    SlotShare ScalingStatus::* slot_share;
     double shown_times;
     std::string_view unit;
 
@@ -47,11 +51,10 @@ struct Measure {
 };
 
 constexpr Measure kMeasures[] = {
-    {&ScalingNode::load, &ScalingRules::load, &ScalingStatus::slot_share_of_load, 1, "commands per second"},
-    {&ScalingNode::memory, &ScalingRules::memory, &ScalingStatus::slot_share_of_keys, 100,
+    {&ScalingNode::load, &ScalingRules::load, &ScalingStatus::busiest_slot, 1, "commands per second"},
+    {&ScalingNode::memory, &ScalingRules::memory, &ScalingStatus::largest_slot, 100,
      "% of its memory in use"},
-    {&ScalingNode::disk, &ScalingRules::disk, &ScalingStatus::slot_share_of_keys, 100,
-     "% of its disk in use"},
+    {&ScalingNode::disk, &ScalingRules::disk, &ScalingStatus::largest_slot, 100, "% of its disk in use"},
 };
 
 /// The values of one measure on the members.
@@ -99,6 +102,18 @@ bool is_hot_spot(const ScalingStatus& status, const Measure& measure, double thr
     return others_have_room && spread.max - spread.min > threshold;
 }
 
+/// Returns the slot that has most of the measure, or a share of 0.
+SlotShare dominant_slot(const ScalingStatus& status, const Measure& measure) {
+    SlotShare slot = status.*measure.slot_share;
+    if (is_sharded(status)) {
+        // A slot with most of the keys may have few of the bytes. If it had most, the nodes would differ.
+        if (const Spread spread(status, measure); spread.max <= 2 * spread.min) return {};
+        // By default the nodes don't time their slots. The keys under a rule then stand for its load.
+        if (slot.share == 0 && !status.largest_slot.rule_advice.empty()) slot = status.largest_slot;
+    }
+    return slot.share > 0.5 ? slot : SlotShare();
+}
+
 /// Returns why a further node would not relieve the fullest one, or "". The text has no figures, so the log
 /// doesn't repeat it.
 std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& rules,
@@ -108,10 +123,15 @@ std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& r
     if (members_of(status) < status.replicas && (status.has_one_coordinator || !measure.is_load()))
         return "load is high, but a new node would only hold another copy of all keys. Add nodes up to the "
                "replication factor, or lower it";
-    // Sharding still pays if it can take most of the load away from the slot's node.
-    if (const double share = status.*measure.slot_share; share > 0.5 && spread.max * share > threshold)
-        return "load is high, but one slot alone exceeds the threshold, so a new node would not help. Find "
-               "it with CLUSTER SLOT-STATS and split its keys, or use larger machines";
+    const SlotShare slot = dominant_slot(status, measure);
+    const auto remedy = [&](std::string_view without_rule) {
+        return slot.rule_advice.empty() ? without_rule : std::string_view(slot.rule_advice);
+    };
+    // A node still pays if it can take most of the load away from the slot's node.
+    if (spread.max * slot.share > threshold)
+        return fmt::format(
+            "load is high, but one slot alone exceeds the threshold, so a new node would not help. {}",
+            remedy("Find it with CLUSTER SLOT-STATS and split its keys, or use larger machines"));
     if (status.has_one_coordinator) {
         const std::string why = why_not_to_shard(status, rules);
         return why.empty() ? ""
@@ -122,9 +142,8 @@ std::string why_no_node_helps(const ScalingStatus& status, const ScalingRules& r
     // The coordinator of a provisional ring is no hot spot, since growth shards that ring.
     if (!status.is_provisional && is_hot_spot(status, measure, threshold))
         return fmt::format(
-            "load is high on {}, but other nodes have room, so a new one would not help. Look for hot or "
-            "large keys and hash tags, and spread the clients over the nodes",
-            spread.fullest);
+            "load is high on {}, but other nodes have room, so a new one would not help. {}", spread.fullest,
+            remedy("Look for hot or large keys and hash tags, and spread the clients over the nodes"));
     return "";
 }
 
@@ -188,10 +207,11 @@ unsigned members_of(const ScalingStatus& status) {
         status.nodes, [](const ScalingNode& node) { return node.role != Role::outside; }));
 }
 
-/// On a sharded ring, a hot or large slot shows as a difference between the nodes.
+/// A sharded ring needs them also to name the rule behind a hot spot.
 bool needs_slot_shares(const ScalingStatus& status, const ScalingRules& rules) {
-    return (status.has_one_coordinator || members_of(status) <= status.replicas) &&
-           why_not_well(status).empty() && asks_for_node(advice_on_overload(status, rules));
+    const std::optional<Advice> overload = advice_on_overload(status, rules);
+    return why_not_well(status).empty() &&
+           (is_sharded(status) ? overload.has_value() : asks_for_node(overload));
 }
 
 std::string ScalingNote::text() const {

@@ -62,15 +62,22 @@ struct ScalingNote {
     static std::optional<ScalingNote> parse(const std::string& text);
 };
 
+/// The slot that has the largest share of something.
+struct SlotShare {
+    double share = 0;  // of the whole cluster's, from 0 to 1; 0 if unknown
+    /// Sentences that name the slot's co-location rules and the remedy, or "" if it has none.
+    std::string rule_advice = {};
+};
+
 struct ScalingStatus {
     std::vector<ScalingNode> nodes;
     unsigned replicas = 3;
     bool has_one_coordinator = false;
     bool is_provisional = false;  // with several nodes, that doesn't count as one coordinator
     bool has_grown = false;       // the ring had one coordinator, and may return to one when it shrinks
-    /// The largest shares that one slot has of the keys and of the commands' time. They are 0 if unknown.
-    double slot_share_of_keys = 0, slot_share_of_load = 0;
-    bool moving = false;  // a ring change is in progress
+    SlotShare largest_slot;       // by keys
+    SlotShare busiest_slot;       // by the commands' time
+    bool moving = false;          // a ring change is in progress
     std::optional<ScalingNote> note;
 };
 

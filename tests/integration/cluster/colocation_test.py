@@ -11,6 +11,7 @@ import sys
 import time
 import unittest
 
+from harness.autoscaler import Autoscaler, configure, machines_in
 from harness.cases import EndingTestCase
 from harness.client import ErrorReply
 from harness.cluster import PATIENT, Cluster, sharded_cluster
@@ -70,6 +71,23 @@ class Colocation(EndingTestCase):
             node.call("CONFIG", "SET", "cluster-redirect", "yes")
             self.assertEqual(node.call("LMOVE", "queue:0", "queue:1", "LEFT", "LEFT"), b"%d" % self.nodes.index(node))
             self.assertEqual(node.field("transactions_completed"), "0")
+
+    def test_the_tools_name_a_rule_that_unbalances_the_ring(self):
+        def doctor():
+            return subprocess.run([TORC, "doctor", address_of(self.nodes[0]), "--timeout", "30"], capture_output=True,
+                                  text=True, timeout=120).stdout
+
+        colocate(self.nodes, "ADD", "app:*")
+        self.client.pipeline([("SET", f"app:{number}", "v" * 4000) for number in range(10_000)])
+        remedy = 'TORC.RING COLOCATE REMOVE "app:*"'
+        wait_for("the doctor names the rule", lambda: remedy in doctor())
+        for node in self.nodes:
+            node.call("CONFIG", "SET", "maxmemory", "400mb")
+        configure(self.cluster, ["grow-memory 8", "max-nodes 5"])
+        with machines_in(self.root), Autoscaler(TORC, self.root, "autoscaler") as autoscaler:
+            wait_for("the autoscaler names the rule", lambda: remedy in autoscaler.said())
+        colocate(self.nodes, "REMOVE", "app:*")
+        self.assertNotIn("[colocation]", doctor())
 
     def test_learning_can_be_switched_off(self):
         def learns_within(seconds):

@@ -234,11 +234,59 @@ TEST(Autoscaler, ShardingIsPostponedWithoutASecondMachine) {
 TEST(Autoscaler, NoRingIsShardedForOneSlot) {
     Story story = full_ring_with_one_coordinator();
     story.extra_load = 15'000;
-    story.status.slot_share_of_keys = story.status.slot_share_of_load = 0.95;
+    story.status.largest_slot.share = story.status.busiest_slot.share = 0.95;
     EXPECT_EQ(story.pass(3600), "");
     EXPECT_TRUE(story.last.why.contains("one slot alone")) << story.last.why;
-    story.status.slot_share_of_load = 0.1;
+    story.status.busiest_slot.share = 0.1;
     EXPECT_EQ(story.pass(3600), "SHN");
+}
+
+/// The fullest node is above the threshold, but exceeds the others by less than a whole one.
+Story five_nodes_with_a_busy_one() {
+    Story story(5);
+    story.total_load = 12'500;
+    story.extra_load = 9'000;
+    return story;
+}
+
+TEST(Autoscaler, AShardedRingGetsNoNodeForOneSlot) {
+    Story story = five_nodes_with_a_busy_one();
+    story.pass(5);
+    EXPECT_TRUE(story.last.why.contains("max-nodes")) << story.last.why;
+    EXPECT_TRUE(needs_slot_shares(story.status, some_rules()));
+    story.status.busiest_slot = {0.95};
+    story.pass(5);
+    EXPECT_TRUE(story.last.why.contains("CLUSTER SLOT-STATS")) << story.last.why;
+    story.status.busiest_slot = {0.95, "Remove the rule."};
+    story.pass(5);
+    EXPECT_TRUE(story.last.why.ends_with("would not help. Remove the rule.")) << story.last.why;
+}
+
+TEST(Autoscaler, TheKeysOfARuleStandForItsLoadUnlessThatIsKnownOrEven) {
+    const auto steps = [](SlotShare largest, SlotShare busiest, double extra_load) {
+        Story story(4);
+        story.total_load = 4 * (11'500 - extra_load);
+        story.extra_load = extra_load;
+        story.status.largest_slot = std::move(largest);
+        story.status.busiest_slot = std::move(busiest);
+        return story.pass(300);
+    };
+    EXPECT_EQ(steps({0.95, "Remove the rule."}, {}, 9'000), "");
+    EXPECT_EQ(steps({0.95, "Remove the rule."}, {0.1}, 9'000), "SN");
+    EXPECT_EQ(steps({0.95, "Remove the rule."}, {}, 1'000), "SN");
+    EXPECT_EQ(steps({0.95}, {}, 9'000), "SN");
+}
+
+TEST(Autoscaler, TheRuleBehindAHotSpotIsNamed) {
+    Story story = five_nodes_with_a_busy_one();
+    story.extra_load = 11'000;
+    story.pass(5);
+    EXPECT_TRUE(story.last.why.contains("Look for hot or large keys")) << story.last.why;
+    EXPECT_TRUE(needs_slot_shares(story.status, some_rules()));
+    story.status.largest_slot = {0.6, "Remove the rule."};
+    story.pass(5);
+    EXPECT_TRUE(story.last.why.contains("other nodes have room")) << story.last.why;
+    EXPECT_TRUE(story.last.why.ends_with("Remove the rule.")) << story.last.why;
 }
 
 TEST(Autoscaler, AGrownRingKeepsItsFourthNodeUntilOneCoordinatorSuffices) {
