@@ -88,9 +88,10 @@ TEST_F(HeldCommands, KeepTheirDatabaseAndReplyMode) {
                 ElementsAre("+OK", ":1", "+OK", ":2", ":3"));
 }
 
+/// The subscriber is on the publisher's node, since messages of two nodes may overtake each other on the way.
 TEST_F(HeldCommands, APushDoesNotPassAMessage) {
     const std::string list = key_at(2);
-    const Connection subscriber = listen(4, "SUBSCRIBE news"),
+    const Connection subscriber = listen(0, "SUBSCRIBE news"),
                      worker = listen(2, "BLPOP " + list + " 0\r\nPUBLISH news second");
     begin(0, {slow_write(), "PUBLISH news first", "LPUSH " + list + " job"});
     ASSERT_TRUE(receives(subscriber, "second"));
