@@ -285,6 +285,7 @@ TEST_F(Errands, AReadNextToAWriteOfItsKeyWaitsForASuspect) {
 
 TEST_F(Errands, WhatComesHomeRunsInItsOrder) {
     begin();
+    key_ = key_with_owners({kB, kC, self});
     client_->send_only("SET " + key_ + " 5\r\nINCR " + key_ + "\r\nDEL " + key_ + "\r\n");
     settle();
     const std::vector<Sent> sent = sent_to(kB, BusKind::forward);
@@ -307,6 +308,7 @@ TEST_F(Errands, WhatComesHomeRunsInItsOrder) {
 // command.
 TEST_F(Errands, ATransactionThatComesHomeRunsWhole) {
     begin();
+    key_ = key_with_owners({kB, kC, self});
     EXPECT_EQ((*client_)("MULTI\nSET " + key_ + " 1\nINCR " + key_ + "\nEXEC"), "");
     const Sent sent = forward_to(kB);
     EXPECT_TRUE(decode_forward(sent.body)->transaction);
