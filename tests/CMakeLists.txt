@@ -103,8 +103,8 @@ set_target_properties(transaction_mutants PROPERTIES UNITY_BUILD ON EXPORT_COMPI
 
 # The tests that scripts/mutant-tests.txt names. Only scripts/mutants builds them, with the planted bugs.
 add_executable(mutants_test EXCLUDE_FROM_ALL
-  enable_mutant.cc keyspace/cluster_state/backing_sides_test.cc repl/cell/cell_trim_test.cc sim/backing_test.cc
-  sim/element_races_test.cc)
+  enable_mutant.cc keyspace/cluster_state/backing_sides_test.cc keyspace/cluster_state/open_reservations_test.cc
+  repl/cell/cell_trim_test.cc sim/applied_once_test.cc sim/backing_test.cc sim/element_races_test.cc)
 target_include_directories(mutants_test PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(mutants_test PRIVATE TORC_MUTANTS)
 target_link_libraries(mutants_test PRIVATE torc_sim_cluster torc_sim fixed_seed GTest::gmock GTest::gtest_main)

@@ -1,50 +1,15 @@
 // Cross-shard transactions on five simulated nodes, with a fault at each of their steps.
 #include "engine/archive/chain.h"
-#include "keyspace/cluster_state/transaction_state.h"
 #include "node/local/core/node_core.h"
-#include "sim/cluster_probes.h"
 #include "tests/keyspace/walks/failed_reads.h"
-#include "tests/sim/leader_clients_fixture.h"
+#include "tests/sim/cross_shard_fixture.h"
 
 namespace torc {
 namespace {
 
-/// Machine 0 is the executor. `x_` is in the primary shard, and `y_` in a later one with another coordinator.
-class CrossShard : public LeaderClientsFixture, public testing::WithParamInterface<bool> {
+class CrossShard : public CrossShardFixture {
   protected:
-    CrossShard()
-        : LeaderClientsFixture({.anti_entropy_seconds = 60,
-                                .threads = 2,
-                                .varies_paging = false,
-                                .waits_for_groups = GetParam()},
-                               5) {
-        if (is_linearizable()) {
-            EXPECT_EQ(ask(0, "TORC.RING LINEARIZABLE ADD key"), "+OK\r\n");
-            settle();
-        }
-        x_ = std::ranges::min(keys_of({1, 3}, 20), {}, key_slot);
-        y_ = std::ranges::max(keys_of({2, 4}, 20), {}, key_slot);
-        move_ = fmt::format("LMOVE {} {} LEFT LEFT", x_, y_);
-    }
-
-    static bool is_linearizable() { return GetParam(); }
-
-    void settle() {
-        for (int i = 0; i < 120 && !(cluster_.is_quiet() && remaining_locks(cluster_).empty()); ++i)
-            cluster_.run_for(kS / 2);
-        EXPECT_EQ(remaining_locks(cluster_), "");
-        cluster_.run_for(3 * kS);
-    }
-
-    /// Grows with each step that the two coordinators write to their lock tables. Moving a table into pages
-    /// would count too.
-    uint64_t table_changes() {
-        return core(1).transactions->shards.changes(shard_of(key_slot(x_))) +
-               core(2).transactions->shards.changes(shard_of(key_slot(y_)));
-    }
-
-    /// Moves an element as far as this: 1 one key locked, 2 both locked, 3 committed, 4 y changed, 5 x
-    /// changed.
+    /// Moves an element as far as run_steps() says.
     Connection begin_move(uint64_t steps, unsigned executor = 0) {
         ask(connect(0), {"DEL " + x_, "DEL " + y_, "RPUSH " + x_ + " job"});
         return send_move(steps, executor);
@@ -52,12 +17,7 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
     Connection send_move(uint64_t steps, unsigned executor = 0) {
         const Connection client = connect(executor);
         write(client, {move_});
-        for (int i = 0; i < 200'000 && steps != 0; ++i) {
-            const uint64_t before = table_changes();
-            cluster_.run_for(5);
-            steps -= std::min(steps, table_changes() - before);
-        }
-        EXPECT_EQ(steps, 0);
+        run_steps(steps);
         return client;
     }
 
@@ -70,10 +30,9 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
             EXPECT_EQ(found, "01");
             return;
         }
-        // A leaderless push is sent again if its coordinator fails, which may bring its own copy back.
         const bool is_in_doubt = reply.starts_with("-INDOUBT") && !is_linearizable();
         EXPECT_TRUE(reply.empty() || is_in_doubt) << reply;
-        EXPECT_TRUE(found == "10" || found == "01" || (found == "02" && is_in_doubt)) << found;
+        EXPECT_TRUE(found == "10" || found == "01") << found;
     }
 
     void crash_at_each_step(unsigned machine) {
@@ -128,7 +87,7 @@ class CrossShard : public LeaderClientsFixture, public testing::WithParamInterfa
         cluster_.run_for(2 * kS);
     }
 
-    std::string x_, y_, move_;
+    std::string move_ = fmt::format("LMOVE {} {} LEFT LEFT", x_, y_);
 };
 
 TEST_P(CrossShard, AMovedElementSurvivesWhicheverReadOfTheTargetFails) {

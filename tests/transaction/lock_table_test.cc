@@ -35,6 +35,51 @@ TEST_F(LockTables, OnlyAnOlderAttemptOrOneWithoutLocksWaits) {
     EXPECT_EQ(table_.judge(younger, [](const AttemptId&) { return true; }), LockVerdict::free);
 }
 
+TEST_F(LockTables, TheGateHoldsBackOnlyThoseThatWantIt) {
+    const auto gate = [](uint64_t number) {
+        return ShardStep{
+            .kind = StepKind::lock, .attempt = {1, number}, .takes_gate = true, .is_first_lock = true};
+    };
+    table_.run(gate(1), 0);
+    EXPECT_FALSE(is_locked("a"));
+    table_.run(lock(1, "a"), 0);
+    EXPECT_EQ(table_.judge(gate(2), is_lapsed_), LockVerdict::wait);
+    EXPECT_EQ(table_.judge(lock(2, "b"), is_lapsed_), LockVerdict::free);
+}
+
+TEST_F(LockTables, PartsAreAppliedInOrderUnderALockThatDoesNotLapse) {
+    const auto stage = [this](const std::string& key, uint64_t number) {
+        const std::string commands = key + std::to_string(number);
+        return table_
+            .run({.kind = StepKind::stage,
+                  .attempt = {1, 1},
+                  .keys = {{key}},
+                  .payload = commands,
+                  .cursor = number},
+                 0)
+            .status;
+    };
+    EXPECT_EQ(stage("a", 0), StepStatus::absent);
+    table_.run(lock(1, "a"), 0);
+    for (const uint64_t number : {256, 0, 1}) stage("a", number);
+    is_lapsed_ = [](const AttemptId&) { return true; };
+    for (const std::string_view expected : {"a0", "a1", "a256"}) {
+        EXPECT_TRUE(is_locked("a"));
+        std::vector<StagedPart> parts;
+        EXPECT_EQ(table_.run({.kind = StepKind::apply, .attempt = {1, 1}}, 0, &parts).cursor == 0,
+                  expected == "a256");
+        ASSERT_EQ(parts.size(), 1U);
+        EXPECT_EQ(parts.front().commands, expected);
+    }
+    EXPECT_TRUE(fields_.empty());
+
+    table_.run(lock(1, "a"), 0);
+    stage("a", 0);
+    table_.run({.kind = StepKind::resolve, .attempt = {1, 1}}, 0);
+    table_.run({.kind = StepKind::forget, .attempt = {1, 1}}, 0);
+    EXPECT_TRUE(fields_.empty());
+}
+
 TEST_F(LockTables, ManyKeysLockTheWholeShardOnceOthersHaveLeft) {
     for (size_t i = 0; i < AttemptLock::kMaxKeys; ++i) table_.run(lock(1, std::to_string(i)), 0);
     EXPECT_TRUE(is_locked("0"));

@@ -164,6 +164,7 @@ class ProtocolModel {
     struct Transaction {
         std::weak_ptr<TransactionAttempt> attempt;
         std::vector<ShardId> unfetched;
+        std::set<ShardId> unlocked;      // that it reads once it has its locks
         std::map<ShardId, size_t> read;  // the length of each list
         std::set<ShardId> written;
         StepKind kind = StepKind::lock;
@@ -178,6 +179,9 @@ class ProtocolModel {
         const uint64_t first = rng_.below(kModelShards), stride = 1 + rng_.below(2);
         for (uint64_t i = 1 + rng_.below(kModelShards); i != 0; --i)
             one.unfetched.push_back(static_cast<ShardId>((first + i * stride) % kModelShards));
+        for (; one.kind == StepKind::lock && one.unfetched.size() > 1 && rng_.one_in(3);
+             one.unfetched.pop_back())
+            one.unlocked.insert(one.unfetched.back());
         const bool dies = shards_->has_faults() && rng_.one_in(6);
         const auto attempt = std::make_shared<TransactionAttempt>(
             std::make_shared<MortalPort>(
@@ -196,14 +200,21 @@ class ProtocolModel {
         std::vector<ShardStep> steps;
         for (; !one.unfetched.empty() && (steps.empty() || rng_.one_in(2)); one.unfetched.pop_back())
             steps.push_back({.kind = one.kind, .shard = one.unfetched.back(), .keys = {{"k"}}});
-        if (steps.empty() && one.kind == StepKind::lock) return commit(number);
-        if (steps.empty() && one.kind == StepKind::validate) return end(number, CommitOutcome::committed);
+        if (steps.empty() && one.kind == StepKind::lock && !one.unlocked.empty()) {
+            one.kind = StepKind::read;
+            one.unfetched.assign(one.unlocked.begin(), one.unlocked.end());
+            return fetch(number);
+        }
+        if (steps.empty() && (one.kind == StepKind::lock || one.unlocked.size() == 1)) return commit(number);
+        if (steps.empty() && one.kind == StepKind::validate)
+            return one.unlocked.empty() ? end(number, CommitOutcome::committed) : commit(number);
         if (steps.empty()) {
             one.kind = StepKind::validate;
             for (const auto& [shard, length] : one.read)
-                steps.push_back({.kind = one.kind,
-                                 .shard = shard,
-                                 .keys = {{.name = "k", .expected = KeyVersion{length}}}});
+                if (one.unlocked.empty() || one.unlocked.contains(shard))
+                    steps.push_back({.kind = one.kind,
+                                     .shard = shard,
+                                     .keys = {{.name = "k", .expected = KeyVersion{length}}}});
         }
         one.attempt.lock()->fetch(
             steps,
@@ -218,7 +229,7 @@ class ProtocolModel {
     void commit(int number) {
         CommitRecord record;
         for (const auto& [shard, length] : all_[number].read) {
-            if (rng_.one_in(3)) continue;
+            if (rng_.one_in(3) || all_[number].unlocked.contains(shard)) continue;
             all_[number].written.insert(shard);
             record.push_back({shard, {"k"}, std::string(1, static_cast<char>(number))});
         }
@@ -320,7 +331,8 @@ TEST(TransactionModel, LeaderlessHistoriesKeepWhatIsAcknowledgedAndLeaveNoLock) 
 TEST(TransactionModel, EachLooserRuleIsCaught) {
     for (const std::string_view name :
          {"aborted-attempt-goes-on", "applied-without-lock", "record-dropped-early",
-          "validation-ignores-locks", "nobody-gives-way", "reads-unconfirmed", "late-lock-granted"})
+          "validation-ignores-locks", "nobody-gives-way", "reads-unconfirmed", "late-lock-granted",
+          "read-keeps-locks"})
         expect_caught(name, true);
     expect_caught("recovery-unreported", false);
 }

@@ -232,6 +232,33 @@ class Leaderless(FiveNodes):
         self.client.pipeline([("XADD", "a", "*", "field", "x" * 100)] * 100)
         self.assertEqual(self.client.pipeline([("RENAME", "a", "b"), ("XLEN", "b")]), [b"OK", 100])
 
+    def test_large_values_of_each_type_move_in_parts(self):
+        single = self.enterContext(self.enterContext(Node(SERVER, self.root, "single")).client())
+        items = [f"{number}-" * 250 for number in range(1000, 4000)]
+        pairs = [word for number, item in enumerate(items) for word in (number, item)]
+        for build, reads in [
+                ([("RPUSH", "a", *items)], [("LRANGE", 0, -1)]),
+                ([("SADD", "a", *items)], [("SORT_RO", "ALPHA")]),
+                ([("ZADD", "a", *pairs)], [("ZRANGE", 0, -1, "WITHSCORES")]),
+                ([("HSET", "a", *pairs), ("HPEXPIREAT", "a", FAR, "FIELDS", 1, 7)],
+                 [("HMGET", *range(3000)), ("HLEN",), ("HPEXPIRETIME", "FIELDS", 2, 7, 8)]),
+                ([*(("XADD", "a", number + 1, "f", item) for number, item in enumerate(items)), ("XDEL", "a", 3000),
+                  ("XGROUP", "CREATE", "a", "g", 0),
+                  ("XREADGROUP", "GROUP", "g", "c", "COUNT", 2, "STREAMS", "a", ">")],
+                 [("XRANGE", "-", "+"), ("XPENDING", "g"), ("XADD", "3000-*", "f", "v")]),
+                ([("SET", "a", "".join(items))], [("GET",)]),
+                ([("SET", "a", "".join(items)), ("APPEND", "a", "paged")], [("GET",)]),
+                ([("BF.RESERVE", "a", 0.001, 2_000_000), ("BF.ADD", "a", 1)], [("BF.MEXISTS", 1, 2), ("BF.INFO",)]),
+                ([("JSON.SET", "a", ".", json.dumps(items))], [("JSON.GET",)])]:
+            commands = [("DEL", "a", "c"), ("SET", "b", "old"), *build, ("PEXPIREAT", "a", FAR), ("RENAME", "a", "b"),
+                        ("COPY", "b", "c"), ("EXISTS", "a", "b"), ("PEXPIRETIME", "c"),
+                        *((name, "c", *rest) for name, *rest in reads)]
+            with self.subTest(reads=reads[0][0]):
+                self.assertTrue(self.client.pipeline(commands) == single.pipeline(commands))
+        self.client.pipeline([("DEL", "a"), ("RPUSH", "a", *items)])
+        self.assertEqual(transaction(self.client, ("RPUSH", "a", "last"), ("RENAME", "a", "b")), [3001, b"OK"])
+        self.assertTrue(self.client.call("LRANGE", "b", 0, -1) == [item.encode() for item in (*items, "last")])
+
     def test_a_string_that_looks_like_a_large_value_is_a_string(self):
         self.client.call("SET", "a", "1" * 20)
         union, payload = transaction(self.client, ("ZUNIONSTORE", "b", 1, "a"), ("DUMP", "a"))

@@ -2,6 +2,7 @@
 
 #include "cluster/wire/cell_name.h"
 #include "cluster/wire/wire.h"
+#include "keyspace/workspace/key_changes.h"
 #include "repl/cell/cell.h"
 #include "tests/tools/restore/logged_node.h"
 #include "transaction/lock_table.h"
@@ -85,6 +86,18 @@ TEST_F(PendingChangesOfACluster, OnlyInsertIntoKeysThatWereWrittenAfterALapse) {
                         {"{t}c", 0, {"append", "{t}c", "+late"}}});
     for (const std::string_view key : {"{t}a", "{t}b", "{t}c"}) hold(key, "later");
     EXPECT_EQ(restored(), (Shown{{"0:{t}a", "later"}, {"0:{t}b", "later"}, {"0:{t}c", "later+late"}}));
+}
+
+TEST_F(PendingChangesOfACluster, BeginWithThePartsThatAreLeft) {
+    hold("{t}large", "first ");
+    commit(kLongAgoMs, {{"{t}large", 0, {"append", "{t}large", "end"}}});
+    for (const uint64_t number : {2, 1}) {
+        ShardStep step{
+            .kind = StepKind::stage, .attempt = {1, stamp_}, .keys = {{"{t}large"}}, .cursor = number};
+        append_change_command(step.payload, {{"append", "{t}large", number == 1 ? "second " : "third "}});
+        LockTable(fields_).run(step, kLongAgoMs);
+    }
+    EXPECT_EQ(restored(), (Shown{{"0:{t}large", "first second third end"}}));
 }
 
 TEST_F(PendingChangesOfACluster, FollowAConcurrentWriteUnderARecentLock) {
