@@ -133,13 +133,16 @@ void TokenSearch::find_effect(unsigned place, LocalNode node, Effect& effect) {
 
 int64_t TokenSearch::price(unsigned place, LocalNode node, const Effect& effect) const {
     const LocalNode present = circle_[place];
-    int64_t sum = effect.moved * kMovePrice * kSquare * kCostUnit;
+    constexpr int64_t kOneMove = kMovePrice * kSquare * kCostUnit;
+    int64_t sum = effect.moved * kOneMove;
     bool node_done = false, present_done = false;
     const auto add = [&](LocalNode whose, int64_t by) {
         // A token is one first replica, wherever it lies.
         const int64_t first = whose == node ? 1 : whose == present ? -1 : 0;
         sum += cost(whose, held_[whose] + by, tokens_[whose] + first) -
                cost(whose, held_[whose], tokens_[whose]);
+        // The price of its moves leaves a joiner a few places short, which matters if those are blocks.
+        if (whose == joiner_ && block_ > 1) sum -= by * kOneMove;
         node_done |= whose == node;
         present_done |= whose == present;
     };
@@ -163,6 +166,7 @@ void TokenSearch::commit(unsigned place, LocalNode node) {
 }
 
 void TokenSearch::give(LocalNode node, unsigned count) {
+    joiner_ = node;
     // Each token given away changes few of them.
     std::vector<Effect> effects(places_);
     while (tokens_[node] < count) {

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -28,7 +29,7 @@ class TokenSearch {
     TokenSearch(const Circle& before, const Circle& start, std::span<const uint16_t> racks,
                 std::span<const FairShare> shares, uint32_t replication_factor, unsigned block);
 
-    /// Gives `node` further tokens, always the one that costs least, until it has `count`.
+    /// Gives `node`, which held nothing before, the token that costs least until it has `count`.
     void give(LocalNode node, unsigned count);
     /// Gives the token of each place that begins at one of `shards` in turn to the node where it costs least,
     /// until none moves any more.
@@ -68,6 +69,7 @@ class TokenSearch {
 
     unsigned block_;
     unsigned places_;
+    std::optional<LocalNode> joiner_;
     std::vector<LocalNode> circle_;  // by place
     std::span<const uint16_t> racks_;
     std::span<const FairShare> shares_;

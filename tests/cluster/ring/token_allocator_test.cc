@@ -169,6 +169,7 @@ TEST(TokenAllocator, ANewRingOfFiveHasFewRangesInEveryOrderOfIds) {
         RingState ring = found_ring(1, 3, {ids[0], "dc1", "rack1", 16});
         for (const NodeId id : std::span(ids).subspan(1)) ring = checked_join(ring, {id, "dc1", "rack1", 16});
         ASSERT_LE(ranges_of(ring), 64u);
+        for (const auto& [id, shards] : loads(ring)) ASSERT_GE(shards, 0.95 * 3 * kShards / 5) << id;
     } while (std::ranges::next_permutation(ids).found);
 }
 
