@@ -10,7 +10,7 @@ namespace torc {
 namespace {
 
 // The price of moving a replica that needn't move, in squares of a replica too many or too few. Measured with
-// bench/ring_balance.cc up to 32 nodes: 6 moves up to 1.19 of a joiner's ideal share, and 10 moves 1.08.
+// bench/ring_balance.cc up to 32 nodes: 6 moves up to 1.19 of a joiner's ideal share, and 10 moves 1.10.
 constexpr int64_t kMovePrice = 10;
 // How much a first replica too many counts beside a replica too many. A token is one of the former and
 // `replication_factor` of the latter. With 1, five nodes are not always balanced in the largest blocks.
