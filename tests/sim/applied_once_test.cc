@@ -91,6 +91,7 @@ TEST_P(AppliedOnce, WritesOnBothSidesKeepTheChange) {
     ask(0, "RPUSH " + y_ + " old");
     const Connection client = queue(0, {"INCR " + x_, "RPUSH " + y_ + " moved"});
     cut_off_after_apply(client);
+    EXPECT_THAT(read(client), testing::StartsWith("-INDOUBT"));
     EXPECT_EQ(ask(4, "RPUSH " + y_ + " here"), ":3\r\n");
     EXPECT_EQ(ask(2, "TORC.WITH W one RPUSH " + y_ + " there"), ":3\r\n");
     cluster_.net.heal();

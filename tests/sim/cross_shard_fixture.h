@@ -11,11 +11,12 @@ namespace torc {
 /// which machine 1 coordinates, and `y_` in a later one of machine 2.
 class CrossShardFixture : public LeaderClientsFixture, public testing::WithParamInterface<bool> {
   protected:
-    CrossShardFixture()
+    explicit CrossShardFixture(std::vector<std::string> directives = {})
         : LeaderClientsFixture({.anti_entropy_seconds = 60,
                                 .threads = 2,
                                 .varies_paging = false,
-                                .waits_for_groups = GetParam()},
+                                .waits_for_groups = GetParam(),
+                                .directives = std::move(directives)},
                                5) {
         if (is_linearizable()) {
             EXPECT_EQ(ask(0, "TORC.RING LINEARIZABLE ADD key"), "+OK\r\n");

@@ -8,6 +8,9 @@ class LargeTransactions : public CrossShardFixture {
   protected:
     static constexpr int kKeys = 60;
 
+    /// With the simulator's small files, large values would wait for compaction.
+    LargeTransactions() : CrossShardFixture({"--segment-size", "64mb", "--log-buffer-size", "16mb"}) {}
+
     /// All of them increment the same keys.
     std::vector<Connection> begin_batches(std::initializer_list<unsigned> machines) {
         std::vector<std::string> commands;
