@@ -80,6 +80,10 @@ uint64_t lock_hash(std::string_view name) {
     return hash64(name, 0);
 }
 
+std::string part_cell_name(std::string_view table, const AttemptId& attempt, const StagedPart& part) {
+    return std::string(table) + '\0' + name_of_part(attempt, part);
+}
+
 std::vector<AttemptLock> LockTable::locks() const {
     std::vector<AttemptLock> locks;
     fields_.walk([&](const HashField& field) {
@@ -102,6 +106,8 @@ std::optional<std::string> LockTable::record_of(const AttemptId& attempt) const 
 std::vector<AttemptId> LockTable::leftovers() const {
     std::vector<AttemptId> attempts;
     fields_.walk([&](const HashField& field) { attempts.push_back(attempt_of(field)); });
+    std::ranges::sort(attempts);
+    attempts.erase(std::ranges::unique(attempts).begin(), attempts.end());
     std::erase_if(attempts, [this](const AttemptId& attempt) { return lock_of(attempt).has_value(); });
     return attempts;
 }
@@ -117,8 +123,18 @@ std::vector<StagedPart> LockTable::parts_of(const AttemptId& attempt) const {
     return parts;
 }
 
-std::string LockTable::commands_of(const AttemptId& attempt, const StagedPart& part) const {
-    return std::string(fields_.find(name_of_part(attempt, part)).value_or(HashField{}).value);
+std::vector<StagedPart> LockTable::next_parts(const AttemptId& attempt) const {
+    const std::vector<StagedPart> parts = parts_of(attempt);
+    const auto early = std::ranges::adjacent_find(parts, {}, &StagedPart::key);
+    return early != parts.end() ? std::vector{*early} : parts;
+}
+
+/// As many as one step erases unapplied. It may have to read their cells from disk.
+std::vector<StagedPart> LockTable::first_parts(const AttemptId& attempt) const {
+    constexpr size_t kMaxErased = 16;
+    std::vector<StagedPart> parts = parts_of(attempt);
+    parts.resize(std::min(parts.size(), kMaxErased));
+    return parts;
 }
 
 bool LockTable::has_parts() const {
@@ -157,7 +173,7 @@ LockVerdict LockTable::judge(const ShardStep& step, const IsLapsed& is_lapsed) c
     return verdict;
 }
 
-StepReply LockTable::run(const ShardStep& step, int64_t now_ms, std::vector<StagedPart>* parts) {
+StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
     const AttemptId& attempt = step.attempt;
     const bool holds = lock_of(attempt).has_value();
     const bool needs_lock = step.kind == StepKind::commit || step.kind == StepKind::apply ||
@@ -176,22 +192,21 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms, std::vector<Stag
             put(kRecordField, attempt, step.payload);
             break;
         case StepKind::stage:
-            fields_.outgrow();  // into pages, or each step would log all parts again
-            fields_.put(name_of_part(attempt, {lock_hash(step.keys.front().name), step.cursor}),
-                        step.payload);
+            fields_.put(name_of_part(attempt, {lock_hash(step.keys.front().name), step.cursor}), {});
             has_changed_ = true;
             break;
         case StepKind::apply:
-            if (parts != nullptr && take_parts(attempt, *parts)) return {.cursor = 1};
+            erase_parts(attempt, step.keys.empty() ? first_parts(attempt) : next_parts(attempt));
+            if (!step.keys.empty() && !erased_parts_.empty() && !parts_of(attempt).empty())
+                return {.cursor = 1};
             erase(kLockField, attempt);
             erase(kRecordField, attempt);
-            erase_parts(attempt);
             break;
         case StepKind::forget:
             erase(kAbortField, attempt);
             erase(kRecoveryField, attempt);
             if (!holds) erase(kRecordField, attempt);  // a leaderless commit that lost against an abort
-            if (!holds) erase_parts(attempt);
+            if (!holds) erase_parts(attempt, first_parts(attempt));
             break;
         case StepKind::read:
         case StepKind::validate:
@@ -202,22 +217,9 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms, std::vector<Stag
     return reply;
 }
 
-/// Returns true if it has taken a part that isn't the last of its key.
-bool LockTable::take_parts(const AttemptId& attempt, std::vector<StagedPart>& taken) {
-    taken = parts_of(attempt);
-    const auto early = std::ranges::adjacent_find(taken, {}, &StagedPart::key);
-    const bool has_more = early != taken.end();
-    if (has_more) taken = {*early};
-    for (StagedPart& part : taken) {
-        part.commands = commands_of(attempt, part);
-        has_changed_ |= fields_.erase(name_of_part(attempt, part));
-    }
-    return has_more;
-}
-
-void LockTable::erase_parts(const AttemptId& attempt) {
-    for (const StagedPart& part : parts_of(attempt))
-        has_changed_ |= fields_.erase(name_of_part(attempt, part));
+void LockTable::erase_parts(const AttemptId& attempt, std::vector<StagedPart> parts) {
+    for (const StagedPart& part : parts) has_changed_ |= fields_.erase(name_of_part(attempt, part));
+    erased_parts_ = std::move(parts);
 }
 
 StepStatus LockTable::refuse_without_lock(const ShardStep& step) {

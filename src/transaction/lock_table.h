@@ -37,14 +37,17 @@ struct AttemptLock {
     std::vector<uint64_t> keys = {};  // none: the whole shard
 };
 
-/// The commands that build a part of a key's new value.
+/// A part of a key's new value. The table lists it, and a cell of its own has the commands that build it.
 struct StagedPart {
     uint64_t key = 0;  // its lock_hash()
     uint64_t number = 0;
-    std::string commands = {};
+    std::string commands = {};  // empty until that cell is read
 
     friend auto operator<=>(const StagedPart&, const StagedPart&) = default;
 };
+
+/// The name of that cell, which is hidden like the table with this name.
+std::string part_cell_name(std::string_view table, const AttemptId& attempt, const StagedPart& part);
 
 enum class LockVerdict : uint8_t { free, wait, give_way };
 
@@ -64,9 +67,10 @@ class LockTable {
     /// The attempts that have a field but no lock.
     std::vector<AttemptId> leftovers() const;
 
-    /// The attempt's parts that are left, in order. Their commands are empty.
+    /// The attempt's parts that are left, in order.
     std::vector<StagedPart> parts_of(const AttemptId& attempt) const;
-    std::string commands_of(const AttemptId& attempt, const StagedPart& part) const;
+    /// Those that its next `apply` takes: one that isn't the last of its key, or else all.
+    std::vector<StagedPart> next_parts(const AttemptId& attempt) const;
     /// True if a key may have only some of the parts of its new value.
     bool has_parts() const;
 
@@ -76,16 +80,18 @@ class LockTable {
     LockVerdict judge(const ShardStep& step, const IsLapsed& is_lapsed) const;
 
     /// Changes the table as a step with the verdict `free` demands. The caller applies the changes of an
-    /// `apply` if, and only if, the status is `done`. It applies `parts` before them, and only these if the
-    /// reply has a cursor. The last part of each key comes with the changes.
-    StepReply run(const ShardStep& step, int64_t now_ms, std::vector<StagedPart>* parts = nullptr);
+    /// `apply` if, and only if, the status is `done`. It applies the erased parts before them, and nothing
+    /// else if the reply has a cursor.
+    StepReply run(const ShardStep& step, int64_t now_ms);
+    /// The parts that run() has erased. Those of an aborted attempt go a few at a time, with each `forget`.
+    std::span<const StagedPart> erased_parts() const { return erased_parts_; }
     /// True if the hash must be stored, and the reply must wait until it is replicated.
     bool has_changed() const { return has_changed_; }
 
   private:
     StepStatus lock(const ShardStep& step, int64_t now_ms);
-    bool take_parts(const AttemptId& attempt, std::vector<StagedPart>& taken);
-    void erase_parts(const AttemptId& attempt);
+    void erase_parts(const AttemptId& attempt, std::vector<StagedPart> parts);
+    std::vector<StagedPart> first_parts(const AttemptId& attempt) const;
     bool has_lapsed(const AttemptId& attempt, const IsLapsed& is_lapsed) const;
     StepReply resolve(const AttemptId& attempt);
     StepStatus refuse_without_lock(const ShardStep& step);
@@ -95,6 +101,7 @@ class LockTable {
 
     HashValue& fields_;
     bool has_changed_ = false;
+    std::vector<StagedPart> erased_parts_;
 };
 
 }  // namespace torc

@@ -15,6 +15,10 @@ class LockTables : public testing::Test {
                 .age = {0, number},
                 .primary = 9};
     }
+    StepStatus stage(uint64_t part) {
+        return table_.run({.kind = StepKind::stage, .attempt = {1, 1}, .keys = {{"a"}}, .cursor = part}, 0)
+            .status;
+    }
     bool is_locked(std::string_view key) const {
         return table_.is_locked(std::array{lock_hash(key)}, is_lapsed_);
     }
@@ -48,34 +52,26 @@ TEST_F(LockTables, TheGateHoldsBackOnlyThoseThatWantIt) {
 }
 
 TEST_F(LockTables, PartsAreAppliedInOrderUnderALockThatDoesNotLapse) {
-    const auto stage = [this](const std::string& key, uint64_t number) {
-        const std::string commands = key + std::to_string(number);
-        return table_
-            .run({.kind = StepKind::stage,
-                  .attempt = {1, 1},
-                  .keys = {{key}},
-                  .payload = commands,
-                  .cursor = number},
-                 0)
-            .status;
-    };
-    EXPECT_EQ(stage("a", 0), StepStatus::absent);
+    EXPECT_EQ(stage(0), StepStatus::absent);
     table_.run(lock(1, "a"), 0);
-    for (const uint64_t number : {256, 0, 1}) stage("a", number);
+    for (const uint64_t number : {256, 0, 1}) stage(number);
     is_lapsed_ = [](const AttemptId&) { return true; };
-    for (const std::string_view expected : {"a0", "a1", "a256"}) {
+    for (const uint64_t number : {0, 1, 256}) {
         EXPECT_TRUE(is_locked("a"));
-        std::vector<StagedPart> parts;
-        EXPECT_EQ(table_.run({.kind = StepKind::apply, .attempt = {1, 1}}, 0, &parts).cursor == 0,
-                  expected == "a256");
-        ASSERT_EQ(parts.size(), 1U);
-        EXPECT_EQ(parts.front().commands, expected);
+        const StepReply reply = table_.run({.kind = StepKind::apply, .attempt = {1, 1}, .keys = {{"a"}}}, 0);
+        EXPECT_EQ(reply.cursor == 0, number == 256);
+        ASSERT_EQ(table_.erased_parts().size(), 1U);
+        EXPECT_EQ(table_.erased_parts().front().number, number);
     }
     EXPECT_TRUE(fields_.empty());
+}
 
+TEST_F(LockTables, ThePartsOfAnAbortedAttemptGoAFewAtATime) {
     table_.run(lock(1, "a"), 0);
-    stage("a", 0);
-    table_.run({.kind = StepKind::resolve, .attempt = {1, 1}}, 0);
+    for (uint64_t number = 0; number < 20; ++number) stage(number);
+    table_.run({.kind = StepKind::apply, .attempt = {1, 1}}, 0);
+    EXPECT_FALSE(is_locked("a"));
+    EXPECT_EQ(table_.leftovers().size(), 1U);
     table_.run({.kind = StepKind::forget, .attempt = {1, 1}}, 0);
     EXPECT_TRUE(fields_.empty());
 }

@@ -50,7 +50,7 @@ void ChangeApplier::close_reservations(const ShardStep& step) {
 }
 
 void ChangeApplier::apply(const Call& call, const ShardStep& step, const DecodedChanges& changes,
-                          const Unlocked& lock, StepReply& reply) {
+                          const HeldLock& lock, StepReply& reply) {
     const TemporaryValue time(worker_.run.now_ms, changes.time_ms);
     const TemporaryValue never_blocks(call.client.in_multi, true);
     const bool is_last = reply.cursor == 0;

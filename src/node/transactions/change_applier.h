@@ -21,13 +21,13 @@ class ChangeApplier {
     /// For a step that has applied the attempt's changes here, or after which nobody will.
     void close_reservations(const ShardStep& step);
 
-    /// What the lock table has said to an `apply`.
-    struct Unlocked {
+    /// What the lock table says before an `apply`.
+    struct HeldLock {
         bool is_late = false;  // the lock may have lapsed (keyspace/workspace/late_changes.h)
         std::vector<StagedPart> parts = {};
     };
     /// Adds the outcome to the table's reply.
-    void apply(const Call& call, const ShardStep& step, const DecodedChanges& changes, const Unlocked& lock,
+    void apply(const Call& call, const ShardStep& step, const DecodedChanges& changes, const HeldLock& lock,
                StepReply& reply);
     /// For a move of keys whose lock is missing.
     bool have_arrived(const ShardStep& step, const DecodedChanges& changes) const;

@@ -10,6 +10,7 @@
 #include "keyspace/workspace/late_changes.h"
 #include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/gates.h"
+#include "node/transactions/part_cells.h"
 #include "node/transactions/value_parts.h"
 #include "stats/stopwatch.h"
 #include "transaction/lock_table.h"
@@ -17,6 +18,11 @@
 #include "types/large_string.h"
 
 namespace torc {
+namespace {
+
+constexpr const char* kUnreadablePart = "TRYAGAIN a part of a large value can't be read";
+
+}  // namespace
 
 void StepServer::serve(Call& call) {
     const std::optional<ShardStep> step =
@@ -63,8 +69,7 @@ StepReply StepServer::run(Call& call, const ShardStep& step) {
         case StepKind::read_part:
             return read_part(call, step);
         case StepKind::stage:
-            if (has_changed_key(step)) return {StepStatus::changed};  // after a lapse
-            break;
+            return stage(call, step);
         case StepKind::commit:
         case StepKind::resolve:
         case StepKind::forget:
@@ -118,6 +123,30 @@ StepReply StepServer::read_part(const Call& call, const ShardStep& step) const {
                            step.cursor);
 }
 
+StepReply StepServer::stage(const Call& call, const ShardStep& step) {
+    const StepKey& key = step.keys.front();
+    if (key.expected && key.expected->digest != reader_.version_of(key.name).digest)
+        return {StepStatus::changed};  // after a lapse
+    if (!held_lock(call, step)) return {StepStatus::absent};
+    const PartCells cells(peers_.local, call.args[kStepTableAt], step.attempt);
+    if (!cells.put({lock_hash(key.name), step.cursor}, step.payload))
+        return {StepStatus::failed, kUnreadablePart};
+    return change_table(call, step);
+}
+
+/// Nothing if the attempt has no lock. The parts have no commands yet.
+std::optional<ChangeApplier::HeldLock> StepServer::held_lock(const Call& call, const ShardStep& step) {
+    CellKeyspace& cells = peers_.local.cells();
+    const std::string_view name = call.args[kStepTableAt];
+    const std::string_view record = cells.peek(name).value_or(Value{}).bytes;
+    HashValue fields(record, 0, named_pages(cells, name, record));
+    const LockTable table(fields);
+    return table.lock_of(step.attempt).transform([&](const AttemptLock& lock) {
+        return ChangeApplier::HeldLock{!step.is_linearizable && may_have_lapsed(lock.locked_ms, call.now_ms),
+                                       table.next_parts(step.attempt)};
+    });
+}
+
 StepReply StepServer::fetch(const Call& call, const ShardStep& step) {
     // The next attempt locks this shard first, and waits there.
     if (step.yields_to_waiters && !step.is_first_lock && has_reserved_key(step))
@@ -158,16 +187,14 @@ std::string StepServer::lack_of_room(ShardId shard) const {
                            : "");
 }
 
-StepReply StepServer::change_table(const Call& call, const ShardStep& step,
-                                   ChangeApplier::Unlocked* unlocked) {
+/// The cells of the parts that it erases go too, unless the caller has yet to apply them.
+StepReply StepServer::change_table(const Call& call, const ShardStep& step) {
     CellKeyspace& cells = peers_.local.cells();
     const std::string_view name = call.args[kStepTableAt];
     const std::string_view record = cells.peek(name).value_or(Value{}).bytes;
     HashValue fields(record, 0, named_pages(cells, name, record));
     LockTable table(fields);
-    if (const auto lock = unlocked != nullptr ? table.lock_of(step.attempt) : std::nullopt)
-        unlocked->is_late = !step.is_linearizable && may_have_lapsed(lock->locked_ms, call.now_ms);
-    StepReply reply = table.run(step, call.now_ms, unlocked != nullptr ? &unlocked->parts : nullptr);
+    StepReply reply = table.run(step, call.now_ms);
     if (!table.has_changed()) return reply;
 
     const size_t noted = worker_.run.news.changes.size();
@@ -177,6 +204,7 @@ StepReply StepServer::change_table(const Call& call, const ShardStep& step,
         cells.put_unannounced(name, ValueType::hash, fields.bytes(), kNoExpiry);
     cells.finish();
     worker_.run.news.changes.resize(noted);  // clients never hear of the table
+    if (step.keys.empty()) PartCells(peers_.local, name, step.attempt).erase(table.erased_parts());
     return reply;
 }
 
@@ -219,14 +247,18 @@ StepReply StepServer::apply(Call& call, const ShardStep& step) {
     }
     const std::optional<DecodedChanges> changes = decode_changes(step.payload, step.keys.size());
     if (!changes) return {StepStatus::failed, "ERR malformed changes of a transaction"};
-    ChangeApplier::Unlocked unlocked;
-    StepReply reply = change_table(call, step, &unlocked);
+    ChangeApplier::HeldLock lock = held_lock(call, step).value_or(ChangeApplier::HeldLock{});
+    const PartCells cells(peers_.local, call.args[kStepTableAt], step.attempt);
+    if (!std::ranges::all_of(lock.parts, [&](StagedPart& part) { return cells.read(part); }))
+        return {StepStatus::failed, kUnreadablePart};
+    StepReply reply = change_table(call, step);
     if (reply.status != StepStatus::done)
         return step.moves_keys && !applier_.have_arrived(step, *changes)
                    ? StepReply{StepStatus::partly_applied}
                    : reply;
 
-    applier_.apply(call, step, *changes, unlocked, reply);
+    applier_.apply(call, step, *changes, lock, reply);
+    cells.erase(lock.parts);
     if (reply.cursor == 0) applier_.close_reservations(step);
     return reply;
 }

@@ -30,8 +30,9 @@ class StepServer final : public StepHost {
     bool is_unreachable(NodeId executor) const;
     bool has_reserved_key(const ShardStep& step) const;
     std::string lack_of_room(ShardId shard) const;
-    StepReply change_table(const Call& call, const ShardStep& step,
-                           ChangeApplier::Unlocked* unlocked = nullptr);
+    StepReply stage(const Call& call, const ShardStep& step);
+    std::optional<ChangeApplier::HeldLock> held_lock(const Call& call, const ShardStep& step);
+    StepReply change_table(const Call& call, const ShardStep& step);
     StepReply apply_or_take_back(Call& call, const ShardStep& step);
     StepReply apply(Call& call, const ShardStep& step);
 

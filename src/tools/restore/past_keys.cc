@@ -163,8 +163,8 @@ Result<void> PastKeys::read_lock_tables() {
     for (const RingMember& member : ring_->state().members) datacenters.insert(member.datacenter);
     PendingChanges changes;
     const auto add = [&](ShardId shard, bool is_linearizable, std::string_view datacenter) {
-        const PastValue table = find_cell(lock_table_name(shard, is_linearizable, datacenter), terms_);
-        if (!changes.add_table(shard, is_linearizable, table, terms_.moment_ms))
+        const auto find = [this](const std::string& name) { return find_cell(name, terms_); };
+        if (!changes.add_table(lock_table_name(shard, is_linearizable, datacenter), find, terms_.moment_ms))
             losses_.insert("the record of a transaction on several slots is damaged");
     };
     for (size_t part = parts_.size(); part-- > 0;) {

@@ -39,9 +39,12 @@ PastValue PendingChanges::OfKey::apply(std::string_view key, const PastValue& ea
     return copy.value(terms);
 }
 
-bool PendingChanges::add_table(ShardId shard, bool is_linearizable, const PastValue& table,
+bool PendingChanges::add_table(const std::string& name,
+                               const std::function<PastValue(const std::string&)>& find_cell,
                                int64_t moment_ms) {
     constexpr std::string_view kName = "table";
+    const ShardId shard = shard_of(key_slot(name));
+    const PastValue table = find_cell(name);
     if (table.state == PastValue::State::absent) return true;
     OfflineKey copy(kName, table, moment_ms);
     const std::optional<Value> value = copy.keys().peek(kName);
@@ -50,12 +53,12 @@ bool PendingChanges::add_table(ShardId shard, bool is_linearizable, const PastVa
     const LockTable locks(fields);
     bool is_sound = true;
     for (const AttemptLock& lock : locks.locks()) {
-        is_late_[{lock.attempt, shard}] =
-            !is_linearizable && !lock.moves_keys && may_have_lapsed(lock.locked_ms, moment_ms);
+        is_late_[{lock.attempt, shard}] = !is_linearizable_lock_table(name) && !lock.moves_keys &&
+                                          may_have_lapsed(lock.locked_ms, moment_ms);
         for (StagedPart& part : parts_[{lock.attempt, shard}] = locks.parts_of(lock.attempt)) {
-            part.commands = locks.commands_of(lock.attempt, part);
+            part.commands = find_cell(part_cell_name(name, lock.attempt, part)).bytes;
             ChangeCommands commands;
-            is_sound &= decode_change_commands(part.commands, commands);
+            is_sound &= !part.commands.empty() && decode_change_commands(part.commands, commands);
         }
         if (const auto record = locks.record_of(lock.attempt)) is_sound &= add_record(lock.attempt, *record);
     }

@@ -4,6 +4,7 @@
 // One thread.
 #pragma once
 
+#include <functional>
 #include <map>
 
 #include "tools/restore/past_value.h"
@@ -31,8 +32,10 @@ class PendingChanges {
     };
     using ByCellName = std::map<std::string, OfKey, std::less<>>;
 
-    /// Takes a lock table as it was at the moment. Returns false if it is damaged.
-    [[nodiscard]] bool add_table(ShardId shard, bool is_linearizable, const PastValue& table,
+    /// Takes a lock table as it was at the moment. `find_cell` returns the cell with a name as it was then.
+    /// Returns false if one is damaged.
+    [[nodiscard]] bool add_table(const std::string& name,
+                                 const std::function<PastValue(const std::string&)>& find_cell,
                                  int64_t moment_ms);
     /// Call it once all tables are added.
     ByCellName by_cell_name() const;

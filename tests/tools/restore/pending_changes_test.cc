@@ -91,11 +91,14 @@ TEST_F(PendingChangesOfACluster, OnlyInsertIntoKeysThatWereWrittenAfterALapse) {
 TEST_F(PendingChangesOfACluster, BeginWithThePartsThatAreLeft) {
     hold("{t}large", "first ");
     commit(kLongAgoMs, {{"{t}large", 0, {"append", "{t}large", "end"}}});
+    const AttemptId attempt{1, stamp_};
     for (const uint64_t number : {2, 1}) {
-        ShardStep step{
-            .kind = StepKind::stage, .attempt = {1, stamp_}, .keys = {{"{t}large"}}, .cursor = number};
-        append_change_command(step.payload, {{"append", "{t}large", number == 1 ? "second " : "third "}});
-        LockTable(fields_).run(step, kLongAgoMs);
+        LockTable(fields_).run(
+            {.kind = StepKind::stage, .attempt = attempt, .keys = {{"{t}large"}}, .cursor = number}, 0);
+        std::string commands;
+        append_change_command(commands, {{"append", "{t}large", number == 1 ? "second " : "third "}});
+        hold(part_cell_name(lock_table_name(shard_, false, ""), attempt, {lock_hash("{t}large"), number}),
+             commands);
     }
     EXPECT_EQ(restored(), (Shown{{"0:{t}large", "first second third end"}}));
 }
