@@ -131,7 +131,7 @@ std::vector<StagedPart> LockTable::next_parts(const AttemptId& attempt) const {
 
 /// As many as one step erases unapplied. It may have to read their cells from disk.
 std::vector<StagedPart> LockTable::first_parts(const AttemptId& attempt) const {
-    constexpr size_t kMaxErased = 16;
+    constexpr size_t kMaxErased = 64;
     std::vector<StagedPart> parts = parts_of(attempt);
     parts.resize(std::min(parts.size(), kMaxErased));
     return parts;

@@ -152,6 +152,14 @@ TEST_P(CrossShard, ARestartedCoordinatorRecoversAnOldLockAtOnce) {
     }
 }
 
+TEST_P(CrossShard, AWatchOnANodeThatIsLoadingIsAnswered) {
+    cluster_.crash(1);
+    ASSERT_TRUE(cluster_.start(1));
+    ASSERT_TRUE(node_of(1).loading);
+    EXPECT_THAT(ask(1, fmt::format("WATCH {} {}", x_, y_)),
+                testing::AnyOf("+OK\r\n", testing::StartsWith("-LOADING")));
+}
+
 TEST_P(CrossShard, AFrozenExecutorNeitherKeepsItsLocksNorRunsTwice) {
     for (uint64_t steps = 1; steps <= 5; ++steps) {
         SCOPED_TRACE(steps);

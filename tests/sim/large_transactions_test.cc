@@ -38,10 +38,10 @@ class LargeTransactions : public CrossShardFixture {
         return sum;
     }
 
-    /// About 3 MB, so three parts.
+    /// About 2.3 MB. Its nine parts are staged by step 11, and applied from step 13 on.
     void fill_list(const std::string& key) {
         ask(0, "DEL " + key);
-        ask(0, "EVAL \"for i = 1, 300 do redis.call('RPUSH', KEYS[1], i .. ('v'):rep(10000)) end\" 1 " + key);
+        ask(0, "EVAL \"for i = 1, 230 do redis.call('RPUSH', KEYS[1], i .. ('v'):rep(10000)) end\" 1 " + key);
     }
     std::string digest_of_list(const std::string& key) {
         return ask(
@@ -137,7 +137,7 @@ TEST_P(LargeTransactions, ManyCommandsOnALargeCollectionTakeFewRoundTrips) {
 TEST_P(LargeTransactions, ALargeValueMovesWholeOrNotAtAllWhereverANodeDies) {
     fill_list(x_);
     const std::string whole = digest_of_list(x_), none = digest_of_list(y_);
-    for (const auto& [steps, victim] : {std::pair(4U, 0U), {7, 0}, {9, 0}, {4, 2}, {8, 2}, {9, 2}, {8, 1}}) {
+    for (const auto& [steps, victim] : {std::pair(4U, 0U), {12, 0}, {16, 0}, {4, 2}, {16, 2}, {16, 1}}) {
         SCOPED_TRACE(fmt::format("machine {} after {} steps", victim, steps));
         const Connection client = connect(0);
         write(client, {fmt::format("RENAME {} {}", x_, y_)});

@@ -68,7 +68,7 @@ TEST_F(LockTables, PartsAreAppliedInOrderUnderALockThatDoesNotLapse) {
 
 TEST_F(LockTables, ThePartsOfAnAbortedAttemptGoAFewAtATime) {
     table_.run(lock(1, "a"), 0);
-    for (uint64_t number = 0; number < 20; ++number) stage(number);
+    for (uint64_t number = 0; number < 70; ++number) stage(number);
     table_.run({.kind = StepKind::apply, .attempt = {1, 1}}, 0);
     EXPECT_FALSE(is_locked("a"));
     EXPECT_EQ(table_.leftovers().size(), 1U);

@@ -70,8 +70,8 @@ PrivatePages* pages_of(Workspace& workspace, const Value& value) {
 std::optional<LargeChange> large_change_of(Workspace& workspace, const std::string& name,
                                            const Workspace::Key& key) {
     PrivatePages* const pages = pages_of(workspace, *key.value);
-    if ((pages != nullptr ? pages->weight() : key.value->bytes.size()) < LargeChange::kMinBytes)
-        return std::nullopt;
+    const uint64_t bytes = pages != nullptr ? pages->weight() : key.value->bytes.size();
+    if (bytes < LargeChange::kMinBytes) return std::nullopt;
     LargeChange change{{name}, std::nullopt, *key.value, pages, workspace.terms().now_ms};
     if (key.base != nullptr) change.target.expected = key.base->version;
     // Only these have cursors.

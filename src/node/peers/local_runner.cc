@@ -50,7 +50,8 @@ void LocalRunner::run_deferred() {
         // Otherwise WAIT would count the writes of the executor's earlier tasks too.
         if (task.settings.writes == nullptr) task.settings.writes = std::make_shared<WriteAcks>();
         // The writes that a WAITAOF is about may have run on another executor.
-        executor.client().state->last_write_lsn = local_.store().log().last_lsn();
+        if (!local_.is_loading())  // until then there is no log
+            executor.client().state->last_write_lsn = local_.store().log().last_lsn();
         const std::vector<std::vector<std::string_view>> commands = task.commands.views();
         if (task.transaction)
             executor.run_transaction(commands, task.settings, std::move(task.sink));

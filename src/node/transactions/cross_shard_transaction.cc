@@ -370,6 +370,8 @@ std::string CrossShardTransaction::refusal_of(Args args, const CommitRecord& rec
 void CrossShardTransaction::stage_and_commit(const std::shared_ptr<CommitRecord>& record) {
     if (try_.is_stale || has_stale_names()) return retry_after_conflict();
     if (is_too_late()) return refuse(kTooManyConflicts);
+    // As commands, a value may be larger than its payload.
+    if (try_.large_values.bytes() > 2 * Workspace::kMaxBytes) return refuse(kWorkspaceIsFull);
     if (try_.large_values.is_done()) return commit(std::move(*record));
     const auto on_reply = [this](const ShardStep& step, StepReply reply) {
         if (step.kind == StepKind::read_part) try_.is_stale |= !try_.large_values.add_reply(std::move(reply));

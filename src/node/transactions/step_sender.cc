@@ -61,6 +61,7 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
         request.write = (command.flags & kWrite) != 0;
         request.gives_up_on_suspect = step.is_linearizable || step.kind != StepKind::apply;
         request.read_level = request.write_level = static_cast<uint8_t>(level_);
+        request.is_on_path = is_pipelined(step);  // so that this node uses the session too
         const NodeId target = remote_target_of(step);
         if (step.is_linearizable && target == 0) request.node = sender_.peers_.cluster.self;
         if (step.kind == StepKind::apply && !step.keys.empty()) {

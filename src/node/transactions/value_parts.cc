@@ -5,8 +5,9 @@
 namespace torc {
 namespace {
 
-constexpr size_t kValuePartBytes = 1 << 20;
-constexpr size_t kPartsPerRound = 2;
+/// A hash's elements come in scan order, and may split pages of a hundred times their size.
+constexpr size_t kValuePartBytes = 2 * kValuePieceBytes;
+constexpr size_t kPartsPerRound = 8;
 
 ShardStep step_on(StepKind kind, const StepKey& key, uint64_t cursor) {
     return {.kind = kind, .shard = shard_of(key_slot(key.name)), .keys = {key}, .cursor = cursor};
@@ -49,6 +50,7 @@ std::vector<ShardStep> ValueParts::take_steps() {
     for (; has_elements && !value.parts.empty() && steps.size() < kPartsPerRound; value.parts.pop_front()) {
         steps.push_back(step_on(StepKind::stage, value.target, value.sent++));
         steps.back().payload = std::move(value.parts.front());
+        bytes_ += steps.back().payload.size();
     }
     if (value.source)
         steps.push_back(step_on(StepKind::read_part, *value.source, value.cursor));

@@ -1,4 +1,4 @@
-// Takes the large values that an attempt stores to their shards before it commits, in parts of about 1 MB
+// Takes the large values that an attempt stores to their shards before it commits, in parts of about 256 KB
 // (docs/internals/transactions.md). A value that is only renamed or copied is read part by part from its
 // source, so no node ever holds more of it than that beside its store.
 //
@@ -18,6 +18,8 @@ class ValueParts {
     [[nodiscard]] bool add(const LargeChange& change);
 
     bool is_done() const { return values_.empty(); }
+    /// Of the parts that were sent.
+    uint64_t bytes() const { return bytes_; }
     /// The next round of `read_part` and `stage` steps.
     std::vector<ShardStep> take_steps();
     /// Takes the reply to a `read_part`. Returns false if it is malformed.
@@ -35,6 +37,7 @@ class ValueParts {
     static bool add_pieces(Value& value, std::string pieces);
 
     std::deque<Value> values_;
+    uint64_t bytes_ = 0;
 };
 
 /// The reply to a `read_part`, for a value without stored pieces. The exceptions of its pages pass through.

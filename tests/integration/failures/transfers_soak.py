@@ -2,7 +2,7 @@
 """Clients run leaderless transactions on five nodes, of which one at a time is killed, frozen or cut off. No two
 transactions share a key, so each must take effect whole and once, or not at all.
 
-usage: transfers_soak.py SERVER [--seconds 60] [--seed 1] [--upgrade-from OLD_SERVER]
+usage: transfers_soak.py SERVER [--seconds 60] [--seed 1] [--clients 4] [--upgrade-from OLD_SERVER]
 """
 import argparse
 import collections
@@ -80,7 +80,7 @@ def soak(options, cluster, network):
     for _ in range(5):
         faults.add_node()
         cluster.wait_settled(seconds=180)
-    clients = [Transfers(node, number) for number, node in enumerate(cluster.nodes * 4)]
+    clients = [Transfers(node, number) for number, node in enumerate(cluster.nodes * options.clients)]
     if options.upgrade_from:
         upgrade(cluster, options.server)
     end = time.monotonic() + options.seconds
@@ -109,6 +109,7 @@ def main():
     parser.add_argument("server")
     parser.add_argument("--seconds", type=int, default=60, help="of the faults")
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--clients", type=int, default=4, help="of each node")
     parser.add_argument("--upgrade-from", help="begin with this server, and replace it under load before the faults")
     options = parser.parse_args()
     with Workplace("transfers-soak") as root, Network() as network:
