@@ -6,11 +6,14 @@
 namespace torc {
 
 bool may_be_shipped(const CommandSpec& spec) {
-    constexpr uint64_t kNeedsExecutor = kOtherDb | kTakesPayload | kBlocking | kRunsCommands | kShowsUse;
+    // The commands of other types check the executor's limits on sizes.
+    constexpr uint64_t kOnCollections =
+        kCatKeyspace | kCatList | kCatHash | kCatSet | kCatSortedSet | kCatGeo | kCatStream;
+    constexpr uint64_t kNeedsExecutor = kTakesPayload | kBlocking | kShowsUse | kMigrates | kPassesHolds;
     // Other rows are restated because they choose at random, or read the coordinator's state.
     const bool repeats = spec.restate == nullptr || (spec.categories & kCatKeyspace) != 0;
-    return repeats && (spec.flags & kNeedsExecutor) == 0 && (spec.flags & (kWrite | kFast)) != 0 &&
-           spec.key_pattern == nullptr;
+    return repeats && (spec.categories & kOnCollections) != 0 && (spec.flags & kNeedsExecutor) == 0 &&
+           (spec.flags & (kWrite | kFast)) != 0;
 }
 
 void ShippedCommands::add(std::string_view name, size_t begin, size_t end) {

@@ -79,7 +79,7 @@ CrossShardTransaction::~CrossShardTransaction() {
 }
 
 template <class Handle>
-auto CrossShardTransaction::while_alive(Handle handle) {
+auto CrossShardTransaction::while_alive(const Handle& handle) {
     return [weak = weak_from_this(), handle](auto&&... results) {
         if (const auto self = weak.lock()) handle(std::forward<decltype(results)>(results)...);
     };

@@ -60,7 +60,7 @@ class CrossShardTransaction final : public CrossShardCommand,
     };
 
     template <class Handle>
-    auto while_alive(Handle handle);
+    auto while_alive(const Handle& handle);
     void enter(Phase phase);
 
     void start(Args args);

@@ -58,16 +58,18 @@ DeclaredKeys::Names DeclaredKeys::only_read() const {
 }
 
 DeclaredKeys::Names DeclaredKeys::shippable(const FetchedData& fetched) const {
-    const auto may_use_other_keys = [](const CommandSpec& row) {
-        return runs_script(row) || walks_keys(row) || selects_database(row) || (row.flags & kOtherDb) != 0 ||
-               row.key_pattern != nullptr || debugs_node(row);
+    // These may use keys that they don't name, or change the protocol of later replies.
+    const auto forbids_shipping = [](const CommandSpec& row) {
+        return runs_script(row) || walks_keys(row) || selects_database(row) ||
+               (row.flags & (kOtherDb | kChangesConnection)) != 0 || row.key_pattern != nullptr ||
+               debugs_node(row);
     };
     Names names;
     for (const auto& [name, key] : fetched.keys())
         if (is_heavy_collection(key.cell, 0) && key.pages.empty() && !fetched.is_unlocked(name))
             names.insert(name);
     if (names.empty() || !runs_queue(spec_) || ring_.colocation.is_changing() ||
-        holds_for_any(client_, spec_, may_use_other_keys))
+        holds_for_any(client_, spec_, forbids_shipping))
         return {};
     for_each_command([&](const CommandSpec& spec, Args words) {
         if (may_be_shipped(spec) && parts_.rules.key_positions(spec, words).size() == 1) return;
