@@ -158,6 +158,30 @@ TEST_P(LargeTransactions, ALargeValueMovesWholeOrNotAtAllWhereverANodeDies) {
     }
 }
 
+using LargeRecovery = LargeTransactions;
+
+TEST_P(LargeRecovery, KeepsBothKeysLockedForAsLongAsItAppliesParts) {
+    ask(0, "EVAL \"for i = 1, 6000 do redis.call('HSET', KEYS[1], i, ('v'):rep(400)) end\" 1 " + x_);
+    write(connect(0), {fmt::format("RENAME {} {}", x_, y_)});
+    int64_t most_parts = 0;
+    for (int i = 0; i < 100'000 && core(2).lock_tables + 2 > most_parts; ++i) {  // until two are applied
+        most_parts = std::max<int64_t>(most_parts, core(2).lock_tables);
+        cluster_.run_for(20);
+    }
+    cluster_.crash(0);
+    cluster_.crash(2);
+    cluster_.run_for(100 * kMs);
+    ASSERT_TRUE(cluster_.start(0));  // it may be a replica
+    for (const unsigned other : {0U, 1U, 3U}) cluster_.net.set_clog(4, other, 400 * kMs);
+    const Connection reader = connect(1);
+    write(reader, {"EXISTS " + x_});
+    const int64_t began_us = cluster_.events.now_us();
+    EXPECT_EQ(read(reader, 10 * kS), ":0\r\n");
+    EXPECT_GT(cluster_.events.now_us() - began_us, 4 * kS);  // longer than a lapse takes
+    EXPECT_EQ(ask(4, "HLEN " + y_), ":6000\r\n");
+}
+
+INSTANTIATE_TEST_SUITE_P(Leaderless, LargeRecovery, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Leaderless, LargeTransactions, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Linearizable, LargeTransactions, testing::Values(true));
 

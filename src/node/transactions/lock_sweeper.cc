@@ -13,6 +13,26 @@ constexpr int64_t kLapseAfterMs = LapsedLocks::kLapseMs + 500;
 /// An abort mark whose executor never answers is dropped after this.
 constexpr int64_t kAbortMarkLifeMs = 3'600'000;
 
+/// Reports each part of a large value that a step has applied.
+class ProgressPort final : public StepPort {
+  public:
+    ProgressPort(SharedStepPort port, std::function<void()> on_part)
+        : port_(std::move(port)), on_part_(std::move(on_part)) {}
+
+    void send(const ShardStep& step, OnReply on_reply) override {
+        port_->send(step, [on_part = on_part_, on_reply = std::move(on_reply)](StepReply reply) {
+            if (reply.cursor != 0) on_part();
+            on_reply(std::move(reply));
+        });
+    }
+    void after_pause(std::function<void()> task) override { port_->after_pause(std::move(task)); }
+    int64_t now_ms() const override { return port_->now_ms(); }
+
+  private:
+    const SharedStepPort port_;
+    const std::function<void()> on_part_;
+};
+
 }  // namespace
 
 void LockSweeper::on_timer() {
@@ -99,7 +119,10 @@ void LockSweeper::on_ping(const AttemptId& id, StepSender::Ping answer) {
     if (!one.abandoned_at_ms) one.abandoned_at_ms = peers_.clock.now_ms();
     const SharedStepPort port = sender_.port(Consistency::local_quorum);
     if (!one.locked.empty()) {
-        return recover_attempt(port, one.attempt, one.locked, [this, id](bool has_succeeded) {
+        // No lock lapses while its recovery makes progress.
+        const auto watched = std::make_shared<ProgressPort>(
+            port, [this, id] { suspects_.at(id).abandoned_at_ms = peers_.clock.now_ms(); });
+        return recover_attempt(watched, one.attempt, one.locked, [this, id](bool has_succeeded) {
             peers_.cluster.transactions->counters.recovered += has_succeeded ? 1 : 0;
             end_check(id);
         });

@@ -248,15 +248,16 @@ std::string_view Replicator::make_receipt(const ClientCore& client, const Comman
 std::string Replicator::versions_seen_by_deltas(std::string_view changes) const {
     Store& store = peers_.local.store();
     const std::vector<KeyRef>& known = peers_.local.run().known;
+    const bool is_step = !known.empty() && is_lock_table(known.front().bytes);
     std::string seen;
     std::optional<std::string_view> last_key;
     while (const auto change = next_change(changes)) {
         if (!is_delta(change->cell) || std::exchange(last_key, change->key) == change->key) continue;
         const bool is_hashed = !known.empty() && known.front().bytes == change->key;
         const KeyRef key = is_hashed ? known.front() : make_key_ref(change->key, store.hash_seed());
-        // A context's only entry is that of this write.
+        // A context's only entry is that of this write. A transaction's may have another node's actor.
         const Record* const record = store.lookup(0, key).record;
-        if (record != nullptr && listed_entries(record->value()) > 1)
+        if (record != nullptr && (is_step || listed_entries(record->value()) > 1))
             append_seen_writes(seen, record->value(), peers_.cluster.actor);
     }
     return seen;
