@@ -26,7 +26,6 @@
 #include "repl/cell/blind_values.h"
 #include "repl/cell/cell_patch.h"
 #include "repl/cell/cell_trim.h"
-#include "repl/cell/reserved_dot.h"
 #include "repl/cell/paged_string.h"
 #include "repl/collection/cell_value.h"
 #include "repl/paged/delta_replay.h"
@@ -151,12 +150,9 @@ bool CellKeyspace::hidden(const CellView& view) const {
 }
 
 WriteStamp CellKeyspace::stamp(const KeyRef& key, std::string_view old) {
-    if (__builtin_expect(!given_stamp.has_value(), 1) || floor_of(old) >= given_stamp->stamp)
-        return next_write_stamp(run_, key, old);
-    WriteStamp next = next_given_stamp(*given_stamp, old);
-    next.pushes_to_front = run_.pushes_to_front;
-    run_.cells->cluster().stamps.observe(next.stamp, run_.now_ms + StampClock::kObserveAheadMs);
-    return next;
+    if (__builtin_expect(given_stamp.has_value(), 0) && floor_of(old) < given_stamp->stamp)
+        return given_write_stamp(run_, *given_stamp, old);
+    return next_write_stamp(run_, key, old);
 }
 
 std::string_view CellKeyspace::bytes_of(const KeyRef& key) {

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "repl/cell/cell.h"
 #include "repl/cell/cell_trim.h"
+#include "repl/cell/reserved_dot.h"
 
 namespace torc {
 namespace {
@@ -30,6 +31,13 @@ WriteStamp next_write_stamp(const RunningCommand& run, const KeyRef& key, std::s
             .may_name_places =
                 !run.is_linearizable && cluster.members_read_origins.load(std::memory_order_relaxed),
             .least_continued = cluster.cells[key.shard()].reservations.admit_write(key.hash, stamp)};
+}
+
+WriteStamp given_write_stamp(const RunningCommand& run, const WriteStamp& given, std::string_view old) {
+    WriteStamp next = next_given_stamp(given, old);
+    next.pushes_to_front = run.pushes_to_front;
+    run.cells->cluster().stamps.observe(next.stamp, run.now_ms + StampClock::kObserveAheadMs);
+    return next;
 }
 
 void set_intent(WriteStamp& stamp, const WriteIntent& intent, const RunningCommand& run, ShardId shard) {

@@ -14,6 +14,8 @@ namespace torc {
 
 /// For a write that follows the cell `old`. The stamp is above all that were ever issued there.
 WriteStamp next_write_stamp(const RunningCommand& run, const KeyRef& key, std::string_view old);
+/// For such a write in the entry that `given` names (repl/cell/reserved_dot.h).
+WriteStamp given_write_stamp(const RunningCommand& run, const WriteStamp& given, std::string_view old);
 /// Gives the write to a key of this shard its intent, or the nearest one that all members understand.
 void set_intent(WriteStamp& stamp, const WriteIntent& intent, const RunningCommand& run, ShardId shard);
 
