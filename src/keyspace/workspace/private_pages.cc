@@ -43,7 +43,7 @@ std::string_view PrivatePages::read(PageNumber page) {
 
 std::optional<std::string>& PrivatePages::change(PageNumber page) {
     const auto [own, is_new] = own_.try_emplace(page);
-    if (base_ != nullptr && !undo_.contains(page))
+    if (!undo_.contains(page))
         undo_.emplace(
             page, is_new ? std::nullopt : std::optional<OwnPages::mapped_type>(std::in_place, own->second));
     return own->second;
@@ -101,10 +101,15 @@ uint64_t PrivatePages::weight() const {
 }
 
 void PrivatePages::end_command(bool was_interrupted, bool has_stored) {
-    is_torn_ |= was_interrupted && has_stored && !undo_.empty();
-    for (auto& [page, earlier] : std::exchange(undo_, {})) {
-        if (!was_interrupted || has_stored) return;
-        earlier ? void(own_[page] = std::move(*earlier)) : void(own_.erase(page));
+    auto changed = std::exchange(undo_, {});
+    if (!was_interrupted || changed.empty()) return;
+    is_torn_ |= has_stored;
+    if (has_stored) return;
+    for (auto& [page, earlier] : changed) {
+        if (earlier)
+            own_[page] = std::move(*earlier);
+        else
+            own_.erase(page);
     }
 }
 
