@@ -44,7 +44,7 @@ class TokenSearch {
     int64_t moved_replicas() const;
 
   private:
-    /// What circle_[place] = node would do to the lists, whoever holds how much.
+    /// The change to the preference lists if a node got the token of a place. It doesn't depend on loads.
     struct Effect {
         bool known = false;
         int64_t moved = 0;                                    // replicas that aren't where they were
@@ -56,7 +56,7 @@ class TokenSearch {
     };
     int64_t cost(LocalNode node, int64_t replicas, int64_t primaries) const;
     void find_effect(unsigned place, LocalNode node, Effect& effect);
-    /// What circle_[place] = node, having this effect, would add to the cost.
+    /// Returns the rise in cost if `node` got the token of `place`, with this effect.
     int64_t price(unsigned place, LocalNode node, const Effect& effect) const;
     void commit(unsigned place, LocalNode node);
     bool settle_one(unsigned place);

@@ -21,7 +21,7 @@ class ChangeApplier {
     /// For a step that has applied the attempt's changes here, or after which nobody will.
     void close_reservations(const ShardStep& step);
 
-    /// What the lock table says before an `apply`.
+    /// The attempt's lock as an `apply` finds it, with the parts that this step takes.
     struct HeldLock {
         bool is_late = false;  // the lock may have lapsed (keyspace/workspace/late_changes.h)
         std::vector<StagedPart> parts = {};

@@ -18,7 +18,7 @@ class ValueParts {
     [[nodiscard]] bool add(const LargeChange& change);
 
     bool is_done() const { return values_.empty(); }
-    /// Of the parts that were sent.
+    /// Returns the size of all parts that were sent.
     uint64_t bytes() const { return bytes_; }
     /// The next round of `read_part` and `stage` steps.
     std::vector<ShardStep> take_steps();
