@@ -19,6 +19,14 @@ constexpr uint64_t kDeadWorthClosing = 64 << 10;
 /// Writers are slow if they fill no segment in one period. A trim begins compaction jobs for kTrimNs.
 constexpr int64_t kTrimPeriodNs = 20'000'000'000, kTrimNs = 3'000'000'000;
 
+/// How many more segments writers may fill. Each unsealed one will need an inode for its hint file, and the
+/// spare inodes must suffice for them. Writers don't wait for sealing that has failed.
+uint64_t segments_ahead(uint64_t unsealed, bool is_working) {
+    constexpr uint64_t kMaxUnsealed = ReservedDisk::kSpareInodes / 2;
+    if (unsealed < kMaxUnsealed) return kMaxUnsealed - unsealed;
+    return is_working ? 0 : 1;
+}
+
 }  // namespace
 
 SpaceGuard::SpaceGuard(SegmentSet& segments, Log& log, const Clock& clock)
@@ -94,7 +102,8 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     const int64_t now = clock_.monotonic_ns();
     if (is_working && now - looked_at_ns_ < kRhythmNs) return;
     looked_at_ns_ = now;
-    keep_reserve(configured);
+    const uint64_t unsealed = segments_.unsealed_log_segments().size();
+    keep_reserve(configured, unsealed);
     is_working |= failed_refills_ == 1;  // one failure may not last
     const uint64_t appended = log_.appended_bytes();
     const Use use = measure();
@@ -135,6 +144,7 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
                         use.free >> 20, floor >> 20));
     else if (by_disk != 0)
         full_.over("The disk has room again");
+    by_bound = std::min(by_bound, segments_ahead(unsealed, is_working) * configured.segment_bytes);
     if (holds_writers_) by_bound = 0;
     // Fast writers must wait for the look that finds the disk short, and not run into the refusal before it.
     if (has_spare_files_ && !is_short_) by_bound = std::min(by_bound, by_disk / 2);
@@ -166,13 +176,13 @@ bool SpaceGuard::close_dead_segment() {
 }
 
 /// Other errors than a lack of space are ignored, because a later call tries again.
-void SpaceGuard::keep_reserve(const CompactionLimits& configured) {
+void SpaceGuard::keep_reserve(const CompactionLimits& configured, uint64_t unsealed_segments) {
     const auto lacks_space = [](const Result<void>& done) {
         return !done && done.error().kind == ErrorKind::no_space;
     };
     ReservedDisk& disk = segments_.disk();
-    lacks_inodes_ =
-        lacks_space(disk.reserve_inodes()) && disk.spare_inodes() < ReservedDisk::kSpareInodes / 2;
+    lacks_inodes_ = lacks_space(disk.reserve_inodes()) &&
+                    disk.spare_inodes() < ReservedDisk::kSpareInodes / 2 + unsealed_segments;
     bool is_limited = lacks_inodes_;
     const uint64_t wanted = std::clamp(configured.segment_bytes / 4, kMinReserve, kMaxReserve);
     if (const uint64_t have = disk.reserved_bytes(); have < wanted) {

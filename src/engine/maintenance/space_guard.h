@@ -9,7 +9,8 @@
 //            compaction can make room, and are refused when it can't. The reserve (reserved_disk.h)
 //            helps if another process has filled the disk.
 //   hidden   A quota or a lack of inodes doesn't show in the free space. The disk counts as full while the
-//            reserve can't be refilled, or half of its inodes are gone.
+//            reserve can't be refilled, or sealing would leave less than half of its inodes. Writers get at
+//            most eight segments ahead of sealing.
 //
 // All leave room for the next checkpoint, which doesn't wait at them: until it is complete, compaction can't
 // take the segments with page deltas. It waits only if somebody else has taken that room.
@@ -72,7 +73,7 @@ class SpaceGuard {
     static bool is_short(const Use& use, const CompactionLimits& configured);
     uint64_t room_by_bound(const Use& use, uint64_t appended, const CompactionLimits& configured);
     void trim_slow_log(const Use& use, uint64_t appended, const CompactionLimits& configured);
-    void keep_reserve(const CompactionLimits& configured);
+    void keep_reserve(const CompactionLimits& configured, uint64_t unsealed_segments);
 
     SegmentSet& segments_;
     Log& log_;

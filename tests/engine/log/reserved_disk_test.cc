@@ -5,6 +5,7 @@
 #include <string>
 
 #include "sim/sim_disk.h"
+#include "tests/engine/disk_with_few_inodes.h"
 
 namespace torc {
 namespace {
@@ -49,26 +50,11 @@ TEST_F(ReservedDiskTest, AProgramThatTakesAllFreeSpaceGetsOnlyHalfEachTime) {
     }
 }
 
-/// Has no inode left but those that removals free.
-struct DiskWithoutInodes final : ForwardingDisk {
-    using ForwardingDisk::ForwardingDisk;
-    Result<std::unique_ptr<File>> create(const std::string& path) override {
-        if (free_inodes == 0) return fail(ErrorKind::no_space, "no inode for " + path);
-        --free_inodes;
-        return disk_.create(path);
-    }
-    Result<void> remove(const std::string& path) override {
-        ++free_inodes;
-        return disk_.remove(path);
-    }
-    unsigned free_inodes = 0;
-};
-
 TEST_F(ReservedDiskTest, SpareInodesGoToTheDirectoryItselfAndNotToBackups) {
     ASSERT_TRUE(disk.reserve_inodes());
     ASSERT_TRUE(disk.release());
     ASSERT_TRUE(disk.make_directory("data/backups"));
-    DiskWithoutInodes exhausted(real);
+    DiskWithFewInodes exhausted(real, 0);
     ReservedDisk next(exhausted, "data");
     EXPECT_FALSE(next.create("data/backups/a"));
     EXPECT_TRUE(next.create("data/a"));

@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "tests/engine/disk_with_few_inodes.h"
 #include "tests/engine/mini_store.h"
 
 namespace torc {
@@ -18,7 +19,7 @@ constexpr uint64_t kValue = 16'000;
 constexpr int kWritesPerStep = 4;  // one segment's
 
 struct Space {
-    explicit Space(uint64_t seed = 1) : disk(seed), store(disk, clock) {
+    explicit Space(uint64_t seed = 1) : disk(seed), store(inodes, clock) {
         store.segment_bytes = kLimits.segment_bytes;
         start();
     }
@@ -42,7 +43,7 @@ struct Space {
     }
     /// Waits while told to. False when refused.
     bool put(const std::string& key, const std::string& value) {
-        if (++writes % kWritesPerStep == 0) maintain();
+        if (++writes % writes_per_step == 0) maintain();
         for (int i = 0; i < 10'000; ++i, maintain()) {
             if (store.log().state() != Log::State::ok) {
                 store.log().retry();
@@ -72,7 +73,9 @@ struct Space {
     void fill_disk() { disk.set_capacity(disk.used_bytes()); }
 
     CompactionLimits limits = kLimits;
+    int writes_per_step = kWritesPerStep;
     SimDisk disk;
+    DiskWithFewInodes inodes{disk, 1'000'000};
     SimClock clock;
     MiniStore store;
     std::unique_ptr<SpaceGuard> guard;
@@ -204,6 +207,23 @@ TEST(SpaceGuard, CompactionUsesTheReserveIfEverySegmentHasSomethingToCopy) {
     space.rest();
     EXPECT_TRUE(space.put("more", value_of(1)));
     EXPECT_EQ(space.store.contents(), space.model);
+}
+
+TEST(SpaceGuard, AWriterThatOutrunsSealingLeavesInodesForDeletions) {
+    for (unsigned free_inodes = 0; free_inodes < 120; free_inodes += 7) {
+        Space space;
+        space.writes_per_step = 1000;
+        space.inodes.free_inodes = free_inodes;
+        int keys = 0;
+        while (space.put("key" + std::to_string(keys), value_of(keys))) ++keys;
+        ASSERT_TRUE(space.erase("key0")) << free_inodes;
+        ASSERT_TRUE(space.store.log().close()) << free_inodes;
+        space.start();
+        for (int i = 1; i < keys; ++i) ASSERT_TRUE(space.erase("key" + std::to_string(i))) << free_inodes;
+        space.rest();
+        ASSERT_TRUE(space.put("new", value_of(1))) << free_inodes;
+        ASSERT_EQ(space.store.contents(), space.model);
+    }
 }
 
 TEST(SpaceGuard, NoFailingOperationStopsWritersForGoodOrCostsAValue) {
