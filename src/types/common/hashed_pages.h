@@ -127,7 +127,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         if (size == size_before && (size == 0 || after.size() == before.size())) return result;
         elements_ += size - size_before;
         weight_ += weight_of(after.size(), size) - weight_of(before.size(), size_before);
-        rebalance();
+        rebalance(after.size() - std::min(after.size(), before.size()));
         return result;
     }
 
@@ -419,10 +419,14 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     }
 
     /// Adds a page, or takes one away, until there's about one for each bytes_per_page_. A collection that
-    /// was written with larger pages gets there step by step.
-    void rebalance() {
+    /// was written with larger pages gets there step by step. A change splits at most one page that is far
+    /// larger than what it has added, or a command with many elements in scan order would rewrite a hundred
+    /// times their size.
+    void rebalance(size_t added_bytes) {
         constexpr unsigned kMaxSplits = 4;
-        for (unsigned i = 0; i < kMaxSplits && is_crowded(); ++i) split();
+        const size_t large_bytes = 2 * std::max(bytes_per_page_, added_bytes);
+        for (unsigned i = 0; i < kMaxSplits && is_crowded(); ++i)
+            if (split() > large_bytes) break;
         while (is_sparse()) join();
     }
     bool is_crowded() const { return weight_ > uint64_t{buckets_} * bytes_per_page_; }
@@ -476,7 +480,8 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         });
     }
 
-    [[gnu::noinline]] void split() {
+    /// Returns the size that the page had.
+    [[gnu::noinline]] size_t split() {
         const PageNumber added = buckets_;
         const PageNumber source = added - std::bit_floor(added);
         const std::string old(pages_.read(source));
@@ -490,6 +495,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             write(source, std::move(kept));
             write(added, std::move(moved));
         });
+        return old.size();
     }
 
     [[gnu::noinline]] void join() {

@@ -144,6 +144,24 @@ TEST(HashedPages, ElementsThatComeAndGoInTheOrderOfAScanMakeNoHugePage) {
     EXPECT_LT(fullest, names.size() / 10);
 }
 
+TEST(HashedPages, ACommandWithElementsInTheOrderOfAScanRewritesABoundedMultipleOfThem) {
+    constexpr size_t kPerCommand = 100, kValueBytes = 3 * kPageBytes;
+    std::vector<std::string> names(20'000);
+    for (size_t i = 0; i < names.size(); ++i) names[i] = std::to_string(i);
+    std::ranges::sort(names, {}, scan_place);
+    Subject subject;
+    size_t most = 0;
+    for (const auto command : names | std::views::chunk(kPerCommand))
+        subject.run([&](Pages& hash) {
+            for (const std::string& name : command)
+                hash.change(name,
+                            [&](FieldPage& page) { return page.put(name, std::string(kValueBytes, 'v')); });
+            most = std::max(most, subject.pages.changed_bytes());
+        });
+    EXPECT_LT(most, 50 * kPerCommand * kValueBytes);
+    EXPECT_GT(subject.pages.size(), names.size() / 2);
+}
+
 using Fields = std::map<std::string, std::string>;
 
 /// Every fiftieth value is larger than a page should be.
