@@ -144,11 +144,13 @@ Circle circle_after_join(const Datacenter& datacenter, LocalNode joiner, uint32_
     const unsigned largest = all_held_everything ? kLargestBlock : block_of(datacenter.circle);
     return with_largest_blocks(largest, shares, shares[joiner].replicas, [&](unsigned block) {
         const unsigned count = token_count(shares[joiner], block);
-        Circle start = datacenter.circle;
-        if (all_held_everything) start = in_turn(shares_of(datacenter, replication_factor, joiner), block);
+        // Nodes that hold everything have the same replicas under any circle.
+        const Circle before =
+            all_held_everything ? in_turn(shares_of(datacenter, replication_factor, joiner), block) : datacenter.circle;
+        Circle start = before;
         for (unsigned token = 0; spreads_wider && token < count; ++token)
             std::fill_n(start.begin() + token * (kShards / block) / count * block, block, joiner);
-        TokenSearch search(datacenter.circle, start, datacenter.racks, shares, replication_factor, block);
+        TokenSearch search(before, start, datacenter.racks, shares, replication_factor, block);
         search.give(joiner, count);
         search.settle_all();
         return search;

@@ -173,6 +173,14 @@ TEST(TokenAllocator, ANewRingOfFiveHasFewRangesInEveryOrderOfIds) {
     } while (std::ranges::next_permutation(ids).found);
 }
 
+TEST(TokenAllocator, ANewRingOfFiveHasFewRangesWithAnyEqualWeights) {
+    for (const uint16_t vnodes : {1, 64, 128, 256}) {
+        RingState ring = found_ring(1, 3, {1, "dc1", "rack1", vnodes});
+        for (NodeId id = 2; id <= 5; ++id) ring = checked_join(ring, {id, "dc1", "rack1", vnodes});
+        EXPECT_LE(ranges_of(ring), 64u) << vnodes;
+    }
+}
+
 TEST(TokenAllocator, RangesGrowWithTheNumberOfNodes) {
     for (const uint64_t racks : {1, 2, 3, 5}) {
         Rng rng(racks);
