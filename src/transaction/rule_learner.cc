@@ -14,7 +14,14 @@ class RulePlan {
     /// Adds nothing if some of the group's keys must stay where they are.
     void add(const std::set<RulePattern>& patterns, const KeyGroup& group) {
         constexpr size_t kMaxTriedRules = 256;  // each copies the table, on a thread that serves clients
-        if (tried_rules_ >= kMaxTriedRules) return;
+        const auto stays_spread = [&](const RulePattern& keys) {
+            return keys.is_prefix && !is_worth_moving(keys.text, group);
+        };
+        const auto is_refused = [&](const RulePattern& keys) {
+            return stays_spread(keys) && rules_.covering(keys) == nullptr;
+        };
+        // Groups that are refused in every window must not use up the tries.
+        if (tried_rules_ >= kMaxTriedRules || std::ranges::any_of(patterns, is_refused)) return;
         const SlotId slot = slot_for(patterns, group);
         const auto is_too_large = [&](const auto& key) {
             return key.second > RuleLearner::kMaxKeyBytes && ring_.slot_of(key.first) != slot;
@@ -23,8 +30,7 @@ class RulePlan {
         ColocationRules next = rules_;
         for (const RulePattern& keys : with_partners(patterns, slot)) {
             ++tried_rules_;
-            if (covers_fixed_rule(keys, slot) || (keys.is_prefix && !is_worth_moving(keys.text, group)) ||
-                !next.add({keys, slot, generation_}))
+            if (covers_fixed_rule(keys, slot) || stays_spread(keys) || !next.add({keys, slot, generation_}))
                 return;
         }
         rules_ = next;

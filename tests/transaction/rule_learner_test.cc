@@ -21,7 +21,7 @@ class RuleLearning : public testing::Test {
         for (NodeId id = 2; id <= 5; ++id) ring_ = *finish_move(*begin_join(ring_, {id, "dc", "rack", 4}));
     }
 
-    /// Runs one window, and returns the ring's patterns after it.
+    /// Runs one window, and returns the ring's patterns after it. Ordinary commands use `tenant:` a lot.
     std::vector<std::string> run(int count, const Transaction& keys_of) {
         TransactionSampler sampler;
         for (int i = 0; i < count; ++i) {
@@ -32,7 +32,7 @@ class RuleLearning : public testing::Test {
         const std::set<std::string> counted = learner_.candidate_prefixes();
         apply({learner_.end_window(sampler.end_window(), RingTable(ring_), [&](const std::string& prefix) {
             EXPECT_TRUE(counted.contains(prefix)) << prefix;
-            return facts_;
+            return prefix.starts_with("tenant:") ? RuleLearner::PrefixFacts{.ordinary_uses = 1000} : facts_;
         })});
         std::vector<std::string> patterns;
         for (const ColocationRule& rule : ring_.colocation.rules.all())
@@ -221,6 +221,11 @@ TEST_F(RuleLearning, QuietQueuesLeaveRoomForBusyOnes) {
     EXPECT_THAT(ring_.colocation.rules.all(), SizeIs(QuietQueues::kMaxRules));
     EXPECT_THAT(learner_.candidate_prefixes(), IsEmpty());
     EXPECT_THAT(learn(100, jobs(1)), testing::IsSupersetOf({"a", "b", "bull:q0:*"}));
+}
+
+TEST_F(RuleLearning, RefusedQuietQueuesDoNotKeepABusyOneFromItsRule) {
+    EXPECT_THAT(learn(300, wide_jobs(300, "tenant:")), IsEmpty());
+    EXPECT_THAT(learn(100, jobs(1)), ElementsAre("bull:q0:*"));
 }
 
 TEST_F(RuleLearning, ALargeOrOtherwiseBusyPrefixStaysSpreadOut) {
