@@ -107,9 +107,14 @@ SlotShare dominant_slot(const ScalingStatus& status, const Measure& measure) {
     SlotShare slot = status.*measure.slot_share;
     if (is_sharded(status)) {
         // A slot with most of the keys may have few of the bytes. If it had most, the nodes would differ.
-        if (const Spread spread(status, measure); spread.max <= 2 * spread.min) return {};
-        // By default the nodes don't time their slots. The keys under a rule then stand for its load.
-        if (slot.share == 0 && !status.largest_slot.rule_advice.empty()) slot = status.largest_slot;
+        const Spread spread(status, measure);
+        if (spread.max <= 2 * spread.min) return {};
+        // By default the nodes don't time their slots. The keys under a rule then stand for its load, unless
+        // several nodes are busy: a slot has only one coordinator.
+        const auto is_busy = [&](const ScalingNode& node) { return 2 * (node.*measure.value) >= spread.max; };
+        if (slot.share == 0 && !status.largest_slot.rule_advice.empty() &&
+            std::ranges::count_if(status.nodes, is_busy) == 1)
+            slot = status.largest_slot;
     }
     return slot.share > 0.5 ? slot : SlotShare();
 }

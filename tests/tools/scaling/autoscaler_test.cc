@@ -50,7 +50,7 @@ class Story {
                 node.load = total_load / members();
                 node.memory = node.is_spare ? 0 : total_memory / (members() - spares());
             }
-            status.nodes.front().load += extra_load;
+            for (size_t i = 0; i < busy_nodes; ++i) status.nodes[i].load += extra_load;
             last = scaler_.look(known ? std::optional(status) : std::nullopt, command_runs, now_ms);
             done += carry_out();
         }
@@ -63,7 +63,8 @@ class Story {
 
     ScalingStatus status;
     double total_load = 0, total_memory = 0;
-    double extra_load = 0;  // on the first node
+    double extra_load = 0;  // on each of the first `busy_nodes`
+    size_t busy_nodes = 1;
     bool known = true, command_runs = false;
     bool machines_appear = true, command_fails = false;
     int64_t now_ms = 1'700'000'000'000;
@@ -275,6 +276,15 @@ TEST(Autoscaler, TheKeysOfARuleStandForItsLoadUnlessThatIsKnownOrEven) {
     EXPECT_EQ(steps({0.95, "Remove the rule."}, {0.1}, 9'000), "SN");
     EXPECT_EQ(steps({0.95, "Remove the rule."}, {}, 1'000), "SN");
     EXPECT_EQ(steps({0.95}, {}, 9'000), "SN");
+}
+
+TEST(Autoscaler, AnIdleRuleWithMostKeysIsNotBlamedForSeveralBusyNodes) {
+    Story story(4);
+    story.total_load = 4 * 6'000;
+    story.extra_load = 9'000;
+    story.busy_nodes = 3;
+    story.status.largest_slot = {0.8, "Remove the rule."};
+    EXPECT_EQ(story.pass(300), "SN");
 }
 
 TEST(Autoscaler, TheRuleBehindAHotSpotIsNamed) {
