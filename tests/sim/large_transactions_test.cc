@@ -86,6 +86,21 @@ TEST_P(LargeTransactions, AllFinishIfTheHolderOfTheGateOrItsCoordinatorDies) {
     }
 }
 
+TEST_P(LargeTransactions, AScriptNeedsNoMemoryOnTheCoordinatorOfTheGate) {
+    unsigned keeper = 0;
+    while (cluster_.machine(keeper).id != core(0).topology()->ring->owners(0).front()) ++keeper;
+    const unsigned one = (keeper + 1) % 5, other = (keeper + 2) % 5;
+    const std::string script =
+        fmt::format("EVAL \"for _, key in ipairs(KEYS) do redis.call('INCR', key) end return 1\" 40 {} {}",
+                    fmt::join(keys_of({one, other}, 20), " "), fmt::join(keys_of({other, one}, 20), " "));
+    ask(keeper, "CONFIG SET maxmemory-policy noeviction maxmemory 1");
+    cluster_.run_for(150 * kMs);
+    const std::vector<Connection> clients = {connect(one), connect(other), connect(one), connect(other)};
+    for (const Connection& client : clients) write(client, {script});
+    for (const Connection& client : clients) EXPECT_EQ(read(client, 20 * kS), ":1\r\n");
+    EXPECT_GT(retries(), 0U);
+}
+
 TEST_P(LargeTransactions, AKeyThatIsOnlyReadGetsNoLockUntilItIsWritten) {
     const std::string script = fmt::format(
         "EVAL \"if ARGV[1] then redis.call('INCR', KEYS[2]) end "
@@ -100,6 +115,43 @@ TEST_P(LargeTransactions, AKeyThatIsOnlyReadGetsNoLockUntilItIsWritten) {
     EXPECT_EQ(table_changes(2, y_), changes);
     EXPECT_EQ(ask(client, {script + " writes"}), ":32\r\n");
     EXPECT_EQ(ask(4, "GET " + y_), bulk("11"));
+}
+
+TEST_P(LargeTransactions, AFunctionThatRunsAgainForALockOrForPagesChangesItsVariablesOnce) {
+    const Connection client = connect(0);
+    ask(client,
+        {R"(FUNCTION LOAD "#!lua name=lib\nlocal n = 0 redis.register_function('f', function(k, a) )"
+         "n = n + 1 redis.call('INCR', k[1]) if a[1] then redis.call(unpack(a)) end return n end)\""});
+    const std::string call = fmt::format("FCALL f 2 {} {}", x_, y_);
+    EXPECT_EQ(ask(client, {call}), ":1\r\n");
+    ask(client, {"EVAL \"for i = 1, 2000 do redis.call('HSET', KEYS[1], i, i) end\" 1 key"});
+    EXPECT_EQ(ask(client, {call + " SET " + y_ + " 1"}), ":2\r\n");
+    EXPECT_EQ(ask(client, {call + " RENAME key " + y_}), ":3\r\n");
+    EXPECT_EQ(ask(4, "HLEN " + y_), ":2000\r\n");
+}
+
+TEST_P(LargeTransactions, TheRepliesOfCommandsOnLargeCollectionsShareMaxReplySize) {
+    for (const std::string& key : {x_, y_})
+        ask(0, "EVAL \"for i = 1, 60 do redis.call('HSET', KEYS[1], i, ('v'):rep(50000)) end\" 1 " + key);
+    for (unsigned machine = 0; machine < 5; ++machine) ask(machine, "CONFIG SET max-reply-size 1mb");
+    const auto read_of = [](const std::string& key, int times) {
+        std::string command = "HMGET " + key;
+        for (int i = 0; i < times; ++i) command += " 1";
+        return command;
+    };
+    const Connection client = queue(
+        0, {"HSET " + x_ + " a 1", read_of(x_, 30), read_of(x_, 12), read_of(y_, 12), "HSET " + y_ + " a 1"});
+    const std::string too_large = "-ERR reply is larger than max-reply-size\r\n";
+    std::string expected = "*5\r\n:1\r\n" + too_large + "*12\r\n";
+    for (int i = 0; i < 12; ++i) expected += bulk(std::string(50000, 'v'));
+    EXPECT_TRUE(ask(client, {"EXEC"}) == expected + too_large + ":1\r\n");
+    EXPECT_EQ(ask(4, "HGET " + y_ + " a"), bulk("1"));
+}
+
+TEST_P(LargeTransactions, AHashMovesIfTheLastStepOfItsScanFindsNoField) {
+    ask(0, "EVAL \"for i = 1, 24 do redis.call('HSET', KEYS[1], i, ('v'):rep(100000)) end\" 1 " + x_);
+    EXPECT_EQ(ask(0, fmt::format("RENAME {} {}", x_, y_)), "+OK\r\n");
+    EXPECT_EQ(ask(4, "HLEN " + y_), ":24\r\n");
 }
 
 TEST_P(LargeTransactions, UnlockedKeysAreReadAtOneMoment) {

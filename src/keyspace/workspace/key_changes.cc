@@ -134,18 +134,6 @@ void restate_siblings(Workspace& workspace, std::string_view key, const CellView
     entry.is_changed = true;
 }
 
-void want_replaced_values(Workspace& workspace, bool has_parts) {
-    for (const auto& [shard, keys] : workspace.keys()) {
-        for (const auto& [name, key] : keys) {
-            PrivatePages* const pages =
-                key.is_replaced && key.value ? pages_of(workspace, *key.value) : nullptr;
-            if (pages == nullptr) continue;
-            const auto large = has_parts ? large_change_of(workspace, name, key) : std::nullopt;
-            if (!large || !large->source) pages->fetch_all();
-        }
-    }
-}
-
 /// The end of a payload, which is empty for the attempts that older nodes take part in.
 void write_dots_and_shipping(WireWriter& out, Workspace& workspace, const std::vector<std::string>& names) {
     const auto dot_of = [&](const std::string& name) { return workspace.fetched().dot_of(name); };
@@ -209,6 +197,18 @@ bool restate_move(Workspace& workspace, std::string_view from, std::string_view 
     }
     source.replace(std::nullopt);
     return true;
+}
+
+void want_replaced_values(Workspace& workspace, bool has_parts) {
+    for (const auto& [shard, keys] : workspace.keys()) {
+        for (const auto& [name, key] : keys) {
+            PrivatePages* const pages =
+                key.is_replaced && key.value ? pages_of(workspace, *key.value) : nullptr;
+            if (pages == nullptr) continue;
+            const auto large = has_parts ? large_change_of(workspace, name, key) : std::nullopt;
+            if (!large || !large->source) pages->fetch_all();
+        }
+    }
 }
 
 CommitRecord changes_of(Workspace& workspace, bool wakes, const LargeChangeSink& take_large) {

@@ -40,6 +40,9 @@ struct LargeChange {
 /// Returns false if the value is unreadable.
 using LargeChangeSink = std::function<bool(const LargeChange&)>;
 
+/// Asks for the missing pages of the values that changes_of() sends whole, which that function does too.
+/// `has_parts`: it will get a sink for large ones.
+void want_replaced_values(Workspace& workspace, bool has_parts);
 /// The result is void if this leaves the workspace incomplete. Without `wakes`, the changes serve no blocked
 /// client. Without `take_large`, they have all values whole.
 CommitRecord changes_of(Workspace& workspace, bool wakes, const LargeChangeSink& take_large = nullptr);

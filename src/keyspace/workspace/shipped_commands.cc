@@ -2,6 +2,7 @@
 
 #include "cluster/wire/slots.h"
 #include "cluster/wire/wire.h"
+#include "commands/reply_limit.h"
 
 namespace torc {
 
@@ -16,15 +17,16 @@ bool may_be_shipped(const CommandSpec& spec) {
            (spec.flags & (kWrite | kFast)) != 0;
 }
 
-void ShippedCommands::add(std::string_view name, size_t begin, size_t end) {
+void ShippedCommands::add(const CommandSpec& spec, std::string_view name, size_t begin, size_t end) {
     auto& of_shard = gaps_of_keys_[shard_of(key_slot(name))];
     auto key = of_shard.find(name);
     if (key == of_shard.end()) key = of_shard.try_emplace(std::string(name)).first;
     key->second.push_back(gaps_.size());
-    gaps_.push_back({begin, end});
+    gaps_.push_back({begin, end, &spec});
 }
 
-bool ShippedCommands::fill(std::string& reply, const std::map<ShardId, std::string>& replies) const {
+bool ShippedCommands::fill(std::string& reply, const std::map<ShardId, std::string>& replies,
+                           size_t max_bytes) const {
     std::vector<std::string_view> fillings(gaps_.size());
     for (const auto& [shard, keys] : gaps_of_keys_) {
         const auto text = replies.find(shard);
@@ -36,8 +38,13 @@ bool ShippedCommands::fill(std::string& reply, const std::map<ShardId, std::stri
     }
     std::string whole;
     size_t copied = 0;
-    for (size_t i = 0; i < gaps_.size(); copied = gaps_[i++].end)
-        whole.append(reply, copied, gaps_[i].begin - copied).append(fillings[i]);
+    for (size_t i = 0; i < gaps_.size(); copied = gaps_[i++].end) {
+        whole.append(reply, copied, gaps_[i].begin - copied);
+        if (fillings[i].size() <= room_behind(whole.size(), max_bytes))
+            whole += fillings[i];
+        else
+            whole.append("-").append(large_reply_error(*gaps_[i].spec)).append("\r\n");
+    }
     reply = whole.append(reply, copied);
     return true;
 }

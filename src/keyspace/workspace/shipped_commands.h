@@ -13,24 +13,27 @@
 
 namespace torc {
 
-/// True if such a command, given one key, has the same effect wherever it runs, and a short reply.
+/// True if such a command, given one key, has the same effect wherever it runs, and is a write or a fast
+/// read.
 bool may_be_shipped(const CommandSpec& spec);
 
 class ShippedCommands {
   public:
     /// For each command in turn. `begin` and `end` are the place of its gap in the run's reply.
-    void add(std::string_view name, size_t begin, size_t end);
+    void add(const CommandSpec& spec, std::string_view name, size_t begin, size_t end);
     bool empty() const { return gaps_.empty(); }
 
     /// Fills the gaps. `replies` has the text of each shard's reply to `apply`. Returns false, and changes
-    /// nothing, if a reply is missing.
-    [[nodiscard]] bool fill(std::string& reply, const std::map<ShardId, std::string>& replies) const;
+    /// nothing, if a reply is missing. An error replaces each reply that takes the whole beyond `max_bytes`.
+    [[nodiscard]] bool fill(std::string& reply, const std::map<ShardId, std::string>& replies,
+                            size_t max_bytes) const;
     /// The coordinator calls it for each shipped command, in the order of the step's keys.
     static void append_reply(std::string& text, std::string_view reply);
 
   private:
     struct Gap {
         size_t begin = 0, end = 0;
+        const CommandSpec* spec = nullptr;
     };
 
     std::vector<Gap> gaps_;

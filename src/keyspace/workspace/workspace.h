@@ -76,6 +76,7 @@ class Workspace {
     /// All that the run has looked at, by shard and cell name.
     using Keys = std::map<ShardId, std::map<std::string, Key, std::less<>>>;
     Keys& keys() { return keys_; }
+    const Keys& keys() const { return keys_; }
     std::vector<std::string> key_names() const;
 
     PrivatePages& pages(uint64_t collection);

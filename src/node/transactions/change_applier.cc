@@ -7,6 +7,7 @@
 #include "keyspace/cells/write_stamps.h"
 #include "keyspace/workspace/late_changes.h"
 #include "keyspace/workspace/shipped_commands.h"
+#include "node/local/clients/reply_room.h"
 #include "repl/cell/reserved_dot.h"
 #include "types/large_string.h"
 
@@ -149,9 +150,14 @@ bool ChangeApplier::run_commands(const Call& call, const Change& change, bool is
         command.max_entry_bytes = kNoLimit;
         cells.begin();
         worker_.run.pages.begin_step();
-        spec->run(command);
+        const bool is_shipped = change.key.is_shipped && change.replies != nullptr;
+        const auto max_bytes = static_cast<size_t>(worker_.live.max_reply_bytes.load());
+        if (!run_bounded(command, is_shipped ? room_behind(change.replies->size(), max_bytes) : SIZE_MAX)) {
+            reply.rewind(0);
+            reply.error(large_reply_error(*spec));
+        }
         drop_whole_strings();
-        if (change.key.is_shipped && change.replies != nullptr)
+        if (is_shipped)
             ShippedCommands::append_reply(*change.replies, output.view());
         else
             is_exact &= !output.view().starts_with('-');

@@ -236,7 +236,7 @@ void CrossShardTransaction::send_round(std::vector<ShardStep> steps, Phase next)
                              [&](const ShardStep& step) { return parts_.has_quorum(step.shard, level); }))
         return refuse(kShardIsUnavailable);
     const auto on_fetched = [this](const ShardStep& step, StepReply reply) {
-        if (!reply.text.empty()) try_.lack_of_room[step.shard] = reply.text;
+        if (!reply.text.empty() && !step.takes_gate) try_.lack_of_room[step.shard] = reply.text;
         if (step.kind != StepKind::validate) try_.is_stale |= !try_.fetched.add(step, std::move(reply));
         if (try_.fetched.bytes() > Workspace::kMaxBytes) refuse(kWorkspaceIsFull);
     };
@@ -268,7 +268,11 @@ bool CrossShardTransaction::run(Args args) {
     worker.has_no_room =
         std::ranges::any_of(try_.lack_of_room, [](const auto& lack) { return lack.second == kOutOfMemory; });
     if (blocked_) blocked_->hide_other_types(workspace, selected_db(*client_.state));
-    WorkspaceRun once{workspace, repeated_, *result_};
+    const auto will_be_repeated = [&] {
+        want_replaced_values(workspace, parts_.has_step_options());
+        return !workspace.is_complete() || lacks_locks(workspace);
+    };
+    WorkspaceRun once{workspace, repeated_, *result_, will_be_repeated};
     if (!run_in_workspace(once, client_, spec_, args)) return false;
     const LargeChangeSink in_parts = [this](const LargeChange& change) {
         return try_.large_values.add(change);
@@ -317,7 +321,7 @@ void CrossShardTransaction::conclude(Args args, const Workspace& workspace, Comm
         DeclaredKeys(parts_, client_, spec_, args, try_.ring->state()).note_run(try_.fetched, record);
     if (!std::exchange(is_sampled_, true))
         sample_transaction(parts_, try_.fetched, watched_.get(), finds_keys);
-    if (lacks_locks(record)) {
+    if (lacks_locks(workspace)) {
         lock_free_tries_ = 0;
         locks_all_keys_ = true;
         return enter(Phase::starting);
@@ -340,12 +344,11 @@ void CrossShardTransaction::conclude(Args args, const Workspace& workspace, Comm
     enter(Phase::finished);
 }
 
-bool CrossShardTransaction::lacks_locks(const CommitRecord& record) const {
-    const auto is_unlocked = [this](const std::string& name) {
-        return lock_free_tries_ != 0 || try_.fetched.is_unlocked(name);
-    };
-    return std::ranges::any_of(
-        record, [&](const ShardChanges& changes) { return std::ranges::any_of(changes.keys, is_unlocked); });
+bool CrossShardTransaction::lacks_locks(const Workspace& workspace) const {
+    for (const auto& [shard, keys] : workspace.keys())
+        for (const auto& [name, key] : keys)
+            if (key.is_changed && (lock_free_tries_ != 0 || try_.fetched.is_unlocked(name))) return true;
+    return false;
 }
 
 std::string CrossShardTransaction::refusal_of(Args args, const CommitRecord& record) const {
@@ -398,7 +401,7 @@ void CrossShardTransaction::commit(CommitRecord record) {
 void CrossShardTransaction::on_commit(CommitOutcome outcome) {
     const bool blocks = result_->block.kind != Block::Kind::none;
     if (outcome == CommitOutcome::committed && !result_->shipped.empty() &&
-        !result_->shipped.fill(result_->reply, try_.attempt->replies()))
+        !result_->shipped.fill(result_->reply, try_.attempt->replies(), client_.bounds.reply_bytes))
         outcome = CommitOutcome::in_doubt;
     if (outcome == CommitOutcome::committed) return blocks ? enqueue(true) : enter(Phase::finished);
     if (outcome == CommitOutcome::aborted || blocks) return retry_after_error({});

@@ -73,7 +73,7 @@ class CrossShardTransaction final : public CrossShardCommand,
     bool run(Args args);
     unsigned max_runs() const;
     void conclude(Args args, const Workspace& workspace, CommitRecord record);
-    bool lacks_locks(const CommitRecord& record) const;
+    bool lacks_locks(const Workspace& workspace) const;
     std::string refusal_of(Args args, const CommitRecord& record) const;
     DeclaredKeys::Names shipped_keys(Args args) const;
     bool has_stale_names() const;

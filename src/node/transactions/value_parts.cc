@@ -5,7 +5,7 @@
 namespace torc {
 namespace {
 
-/// A hash's elements come in scan order, and may split pages of a hundred times their size.
+/// A hash's elements come in scan order, and may split pages of thirty times their size.
 constexpr size_t kValuePartBytes = 2 * kValuePieceBytes;
 constexpr size_t kPartsPerRound = 8;
 
@@ -63,7 +63,9 @@ bool ValueParts::add_reply(StepReply reply) {
     Value& value = values_.front();
     value.cursor = reply.cursor;
     if (reply.cursor == 0) value.source.reset();
-    return add_pieces(value, std::move(reply.text));
+    if (!add_pieces(value, std::move(reply.text))) return false;
+    if (!value.source && value.parts.empty()) values_.pop_front();  // a scan may end without an element
+    return true;
 }
 
 StepReply read_value_part(const PieceSource& value, uint64_t cursor) {

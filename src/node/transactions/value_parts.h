@@ -20,7 +20,7 @@ class ValueParts {
     bool is_done() const { return values_.empty(); }
     /// Returns the size of all parts that were sent.
     uint64_t bytes() const { return bytes_; }
-    /// The next round of `read_part` and `stage` steps.
+    /// The next round of `read_part` and `stage` steps, which is never empty. Needs !is_done().
     std::vector<ShardStep> take_steps();
     /// Takes the reply to a `read_part`. Returns false if it is malformed.
     [[nodiscard]] bool add_reply(StepReply reply);

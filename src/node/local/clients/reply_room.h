@@ -9,14 +9,12 @@
 #include <cstddef>
 
 #include "commands/call.h"
+#include "commands/reply_limit.h"
 #include "node/local/clients/client_core.h"
 
 namespace torc {
 
 struct ReplyRoom {
-    /// Short replies always fit, so each command of a transaction that has used up its room still gets one.
-    static constexpr size_t kMinBytes = 256;
-
     size_t bytes = SIZE_MAX;
     bool closes = false;  // a larger reply closes the connection; otherwise an error takes its place
 };
@@ -26,7 +24,7 @@ struct ReplyRoom {
     const size_t by_size = client.reply_begin + client.bounds.reply_bytes;
     const bool closes = client.bounds.close_bytes < by_size && client.state->reply_mode == ReplyMode::on;
     const size_t end = closes ? client.bounds.close_bytes : by_size;
-    return {std::max(end - std::min(end, client.output.size()), ReplyRoom::kMinBytes), closes};
+    return {room_behind(client.output.size(), end), closes};
 }
 
 /// Runs the call's command. False when the reply has overflowed.

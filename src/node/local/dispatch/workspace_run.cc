@@ -33,7 +33,7 @@ void call_row(ClientCore& client, const CommandSpec& spec, Args args, ReplyRoom 
     if (const auto name = ship_command(workspace, db, spec, args)) {
         const size_t begin = client.reply.position() - client.reply_begin;
         client.reply.null();
-        return worker.workspace_run->result.shipped.add(*name, begin,
+        return worker.workspace_run->result.shipped.add(spec, *name, begin,
                                                         client.reply.position() - client.reply_begin);
     }
     // INFO counts the keys of the node, which needs no locks.
@@ -152,7 +152,7 @@ bool run_in_workspace(WorkspaceRun& run, ClientCore& client, const CommandSpec& 
     worker.workspace_run = &run;
     workspace_run_cc::run_whole(client, spec, args);
     worker.workspace_run = nullptr;
-    if (!run.workspace.is_complete()) take_back_function_calls(worker);
+    if (worker.has_called_function && run.will_be_repeated()) take_back_function_calls(worker);
     worker.has_called_function = false;
 
     const uint64_t ns =

@@ -4,6 +4,7 @@
 // Thread rule: the worker's thread, with no shard locked.
 #pragma once
 
+#include <functional>
 #include <map>
 
 #include "commands/client_state.h"
@@ -46,6 +47,8 @@ struct WorkspaceRun {
     Workspace& workspace;
     RepeatedReplies& repeated;
     WorkspaceResult& result;
+    /// Asked after a run that has called a function. If true, its library gets its earlier variables back.
+    std::function<bool()> will_be_repeated;
     bool is_killed = false;  // the workspace's refusal holds even if the run is incomplete
 };
 
