@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <cstdint>
 #include <optional>
@@ -9,6 +10,7 @@
 
 #include "rdb/json_cbor.h"
 #include "rdb/module_data.h"
+#include "rdb/module_payload.h"
 #include "rdb/payload_codec.h"
 #include "resp/command_text.h"
 #include "types/json/json_document.h"
@@ -111,7 +113,19 @@ bool pass_json_index(PayloadReader& in) {
 // ---- pieces
 //
 // A large array or object is created empty and then filled. A string stays whole, and so does an object with
-// a name that servers may read differently in a path.
+// a name that servers may read differently in a path. Only RESTORE takes a document that is deeper than
+// kMaxJsonDepth.
+
+/// The depth to which arrays and objects are nested in an item that lies at `depth`.
+size_t nesting_of(JsonDocument& document, JsonItem item, size_t depth) {
+    check_stored_json_depth(depth);
+    if (!is_json_reference(item)) return json_depth(item);
+    if (!is_json_container(json_kind(item))) return 0;
+    size_t deepest = 0;
+    for (JsonChildren child(document, item); child.next();)
+        deepest = std::max(deepest, nesting_of(document, child.item(), depth + 1));
+    return deepest + 1;
+}
 
 class JsonSplitter {
   public:
@@ -216,7 +230,11 @@ Result<void> send_json_pieces(const PieceSource& value, const PieceSink& sink) {
         JsonDocument document(value.record, value.pages);
         // Each level of nesting weighs its contents again.
         document.budget().allow_for(document.stored_bytes() * kMaxJsonDepth);
-        return json_payload_cc::JsonSplitter(document, sink).run();
+        if (json_payload_cc::nesting_of(document, document.root(), 0) <= kMaxJsonDepth)
+            return json_payload_cc::JsonSplitter(document, sink).run();
+        std::string command;
+        append_command(command, {"RESTORE", "0", dump_module_value(value.record, false, value.pages)});
+        return sink(command);
     } catch (const JsonError& error) {
         return fail(ErrorKind::corrupt, error.reply);
     }
