@@ -130,10 +130,11 @@ std::vector<StagedPart> LockTable::next_parts(const AttemptId& attempt) const {
 }
 
 /// As many as one step erases unapplied. It may have to read their cells from disk.
-std::vector<StagedPart> LockTable::first_parts(const AttemptId& attempt) const {
+std::vector<StagedPart> LockTable::droppable_parts(const AttemptId& attempt) const {
     constexpr size_t kMaxErased = 64;
-    std::vector<StagedPart> parts = parts_of(attempt);
-    parts.resize(std::min(parts.size(), kMaxErased));
+    std::vector<StagedPart> parts;
+    for (const StagedPart& part : parts_of(attempt))
+        if (parts.size() < kMaxErased && has_cell_(part)) parts.push_back(part);
     return parts;
 }
 
@@ -196,9 +197,8 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
             has_changed_ = true;
             break;
         case StepKind::apply:
-            erase_parts(attempt, step.keys.empty() ? first_parts(attempt) : next_parts(attempt));
-            if (!step.keys.empty() && !erased_parts_.empty() && !parts_of(attempt).empty())
-                return {.cursor = 1};
+            if (!step.keys.empty()) erase_parts(attempt, next_parts(attempt));
+            if (!erased_parts_.empty() && !parts_of(attempt).empty()) return {.cursor = 1};
             erase(kLockField, attempt);
             erase(kRecordField, attempt);
             break;
@@ -206,7 +206,9 @@ StepReply LockTable::run(const ShardStep& step, int64_t now_ms) {
             erase(kAbortField, attempt);
             erase(kRecoveryField, attempt);
             if (!holds) erase(kRecordField, attempt);  // a leaderless commit that lost against an abort
-            if (!holds) erase_parts(attempt, first_parts(attempt));
+            break;
+        case StepKind::drop_parts:
+            if (!holds) erase_parts(attempt, droppable_parts(attempt));
             break;
         case StepKind::read:
         case StepKind::validate:

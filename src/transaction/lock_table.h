@@ -58,7 +58,13 @@ class LockTable {
     /// Returns true for an attempt whose locks no longer count.
     using IsLapsed = std::function<bool(const AttemptId&)>;
 
-    explicit LockTable(HashValue& fields) : fields_(fields) {}
+    /// Returns false while this copy lacks a part's cell. The table then keeps the part, or other replicas
+    /// would keep a cell that no table lists.
+    using HasCell = std::function<bool(const StagedPart&)>;
+
+    /// Only `drop_parts` needs `has_cell`.
+    explicit LockTable(HashValue& fields, HasCell has_cell = nullptr)
+        : fields_(fields), has_cell_(std::move(has_cell)) {}
 
     std::vector<AttemptLock> locks() const;
     std::optional<AttemptLock> lock_of(const AttemptId& attempt) const;
@@ -83,7 +89,7 @@ class LockTable {
     /// `apply` if, and only if, the status is `done`. It applies the erased parts before them, and nothing
     /// else if the reply has a cursor.
     StepReply run(const ShardStep& step, int64_t now_ms);
-    /// The parts that run() has erased. Those of an aborted attempt go a few at a time, with each `forget`.
+    /// The parts that run() has erased.
     std::span<const StagedPart> erased_parts() const { return erased_parts_; }
     /// True if the hash must be stored, and the reply must wait until it is replicated.
     bool has_changed() const { return has_changed_; }
@@ -91,7 +97,7 @@ class LockTable {
   private:
     StepStatus lock(const ShardStep& step, int64_t now_ms);
     void erase_parts(const AttemptId& attempt, std::vector<StagedPart> parts);
-    std::vector<StagedPart> first_parts(const AttemptId& attempt) const;
+    std::vector<StagedPart> droppable_parts(const AttemptId& attempt) const;
     bool has_lapsed(const AttemptId& attempt, const IsLapsed& is_lapsed) const;
     StepReply resolve(const AttemptId& attempt);
     StepStatus refuse_without_lock(const ShardStep& step);
@@ -100,6 +106,7 @@ class LockTable {
     void erase(char kind, const AttemptId& attempt);
 
     HashValue& fields_;
+    const HasCell has_cell_;
     bool has_changed_ = false;
     std::vector<StagedPart> erased_parts_;
 };

@@ -65,11 +65,12 @@ enum class StepKind : uint8_t {
     resolve,   // aborts the attempt in its primary shard, unless it has committed
     forget,    // removes the marks that `resolve` has left
     end_wait,  // takes a blocked command out of its keys' queues
-    // These two need bus_since::kStepOptions, and have one key.
-    read_part,  // returns commands that build a part of the key's value
-    stage,      // stores such a part under the attempt's lock, for `apply`
+    // The rest need bus_since::kStepOptions. The last two have one key.
+    drop_parts,  // erases some of the parts that an attempt without a lock has left
+    read_part,   // returns commands that build a part of the key's value
+    stage,       // stores such a part under the attempt's lock, for `apply`
 };
-inline constexpr size_t kStepKinds = 10;
+inline constexpr size_t kStepKinds = 11;
 
 struct ShardStep {
     StepKind kind = StepKind::read;

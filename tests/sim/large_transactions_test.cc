@@ -210,6 +210,33 @@ TEST_P(LargeTransactions, ALargeValueMovesWholeOrNotAtAllWhereverANodeDies) {
     }
 }
 
+TEST_P(LargeTransactions, ThePartsOfADeadExecutorGoBeforeItReturns) {
+    fill_list(y_);
+    write(connect(0), {fmt::format("RENAME {} {}", y_, x_)});
+    run_steps(8);
+    cluster_.crash(0);
+    const auto hidden_cells = [&] { return core(1).transactions->shards.tables(shard_of(key_slot(x_))); };
+    ASSERT_GT(hidden_cells(), 2);
+    EXPECT_TRUE(run_until(15 * kS, [&] { return hidden_cells() <= 1; }));
+    EXPECT_EQ(ask(4, "LLEN " + y_), ":230\r\n");
+}
+
+TEST_P(LargeTransactions, NoPartStaysIfTheNextCoordinatorHasMissedSome) {
+    fill_list(x_);
+    const Connection client = connect(0);
+    write(client, {fmt::format("RENAME {} {}", x_, y_)});
+    run_steps(2);
+    cluster_.net.cut(2, 4, true);
+    run_steps(4);
+    cluster_.run_for(kMs);
+    cluster_.crash(2);
+    cluster_.net.cut(2, 4, false);
+    EXPECT_EQ(read(client, 20 * kS), "+OK\r\n");
+    ASSERT_TRUE(cluster_.start(2));
+    settle();
+    EXPECT_EQ(ask(4, "LLEN " + y_), ":230\r\n");
+}
+
 using LargeRecovery = LargeTransactions;
 
 TEST_P(LargeRecovery, KeepsBothKeysLockedForAsLongAsItAppliesParts) {
@@ -231,6 +258,26 @@ TEST_P(LargeRecovery, KeepsBothKeysLockedForAsLongAsItAppliesParts) {
     EXPECT_EQ(read(reader, 10 * kS), ":0\r\n");
     EXPECT_GT(cluster_.events.now_us() - began_us, 4 * kS);  // longer than a lapse takes
     EXPECT_EQ(ask(4, "HLEN " + y_), ":6000\r\n");
+}
+
+class LargeValuesOfTwoDatacenters : public LeaderClientsFixture {
+  protected:
+    LargeValuesOfTwoDatacenters()
+        : LeaderClientsFixture({.datacenters = 2,
+                                .directives = {"--replication-factor", "1", "--segment-size", "64mb",
+                                               "--log-buffer-size", "16mb"}},
+                               4) {}
+};
+
+TEST_F(LargeValuesOfTwoDatacenters, ArriveWholeInTheOtherOne) {
+    ask(0, "SETRANGE a 2999999 x");
+    const Connection reader = connect(1);
+    write(connect(0), {"RENAME a b"});
+    for (int i = 0; i < 1000; ++i) {
+        write(reader, {"STRLEN b"});
+        cluster_.run_for(kMs / 2);
+    }
+    EXPECT_THAT(read(reader), testing::MatchesRegex("(:0\r\n)+(:3000000\r\n)+"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Leaderless, LargeRecovery, testing::Values(false));

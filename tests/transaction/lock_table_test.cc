@@ -24,7 +24,8 @@ class LockTables : public testing::Test {
     }
 
     HashValue fields_{""};
-    LockTable table_{fields_};
+    std::optional<uint64_t> part_without_cell_;
+    LockTable table_{fields_, [this](const StagedPart& part) { return part.number != part_without_cell_; }};
     LockTable::IsLapsed is_lapsed_ = [](const AttemptId&) { return false; };
 };
 
@@ -66,13 +67,22 @@ TEST_F(LockTables, PartsAreAppliedInOrderUnderALockThatDoesNotLapse) {
     EXPECT_TRUE(fields_.empty());
 }
 
-TEST_F(LockTables, ThePartsOfAnAbortedAttemptGoAFewAtATime) {
+TEST_F(LockTables, ThePartsOfAnAbortedAttemptGoAFewAtATimeAndOnlyWithTheirCells) {
     table_.run(lock(1, "a"), 0);
     for (uint64_t number = 0; number < 70; ++number) stage(number);
+    const ShardStep drop{.kind = StepKind::drop_parts, .attempt = {1, 1}};
+    table_.run(drop, 0);
+    EXPECT_EQ(table_.parts_of({1, 1}).size(), 70U);
     table_.run({.kind = StepKind::apply, .attempt = {1, 1}}, 0);
     EXPECT_FALSE(is_locked("a"));
     EXPECT_EQ(table_.leftovers().size(), 1U);
-    table_.run({.kind = StepKind::forget, .attempt = {1, 1}}, 0);
+    part_without_cell_ = 3;
+    for (const size_t left : {6, 1, 1}) {
+        table_.run(drop, 0);
+        EXPECT_EQ(table_.parts_of({1, 1}).size(), left);
+    }
+    part_without_cell_.reset();
+    table_.run(drop, 0);
     EXPECT_TRUE(fields_.empty());
 }
 

@@ -4,6 +4,7 @@
 
 #include "engine/key_cursor.h"
 #include "keyspace/cells/locked_cell.h"
+#include "keyspace/cells/stored_locks.h"
 #include "keyspace/stored_pages.h"
 #include "repl/paged/paged_cell.h"
 
@@ -24,6 +25,22 @@ void forget_cell(CellStore& cells, const std::string& name, int64_t now_ms) {
     LockedCell cell(cells, name, now_ms);
     if (!cell.bytes().empty())
         cells.forget(cell.batch(), cell.key(), cells.store().lookup(0, cell.key()).record);
+}
+
+/// The names of a lock table and of the parts that it lists.
+std::vector<std::string> cells_of_table(CellStore& cells, ShardId shard, bool is_linearizable) {
+    const std::lock_guard guard(cells.store().shard_lock(shard));
+    const StoredLocks stored(cells, shard, is_linearizable);
+    std::vector<std::string> names;
+    (void)stored.read([&](const LockTable& table) {
+        std::vector<AttemptId> attempts = table.leftovers();
+        for (const AttemptLock& lock : table.locks()) attempts.push_back(lock.attempt);
+        for (const AttemptId& attempt : attempts)
+            for (const StagedPart& part : table.parts_of(attempt))
+                names.push_back(part_cell_name(stored.name(), attempt, part));
+    });
+    names.push_back(stored.name());
+    return names;
 }
 
 void merge_into_own_slot(CellStore& cells, const std::string& name, int64_t now_ms) {
@@ -68,8 +85,8 @@ Result<void> drop_lock_tables(CellStore& cells, int64_t now_ms) {
     return unless_damaged([&]() -> Result<void> {
         for (ShardId shard = 0; shard < kShards; ++shard)
             for (const bool is_linearizable : {false, true})
-                forget_cell(cells, lock_table_name(shard, is_linearizable, cells.cluster().datacenter),
-                            now_ms);
+                for (const std::string& name : cells_of_table(cells, shard, is_linearizable))
+                    forget_cell(cells, name, now_ms);
         return {};
     });
 }

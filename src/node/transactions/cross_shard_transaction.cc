@@ -269,7 +269,7 @@ bool CrossShardTransaction::run(Args args) {
         std::ranges::any_of(try_.lack_of_room, [](const auto& lack) { return lack.second == kOutOfMemory; });
     if (blocked_) blocked_->hide_other_types(workspace, selected_db(*client_.state));
     const auto will_be_repeated = [&] {
-        want_replaced_values(workspace, parts_.has_step_options());
+        want_replaced_values(workspace, may_stage());
         return !workspace.is_complete() || lacks_locks(workspace);
     };
     WorkspaceRun once{workspace, repeated_, *result_, will_be_repeated};
@@ -277,8 +277,8 @@ bool CrossShardTransaction::run(Args args) {
     const LargeChangeSink in_parts = [this](const LargeChange& change) {
         return try_.large_values.add(change);
     };
-    CommitRecord record = changes_of(workspace, result_->block.kind == Block::Kind::none,
-                                     parts_.has_step_options() ? in_parts : nullptr);
+    CommitRecord record =
+        changes_of(workspace, result_->block.kind == Block::Kind::none, may_stage() ? in_parts : nullptr);
     if (may_wait_for_elements(spec_)) used_keys_ = workspace.key_names();
 
     if (!workspace.is_complete() && !once.is_killed)
@@ -288,6 +288,13 @@ bool CrossShardTransaction::run(Args args) {
     else
         conclude(args, workspace, std::move(record));
     return true;
+}
+
+/// Another datacenter doesn't see a leaderless lock, so its clients would read a value while its parts
+/// arrive.
+bool CrossShardTransaction::may_stage() const {
+    return parts_.has_step_options() &&
+           (try_.is_linearizable.value_or(false) || !try_.ring->state().has_several_datacenters());
 }
 
 /// Only a leaderless transaction may lose replies, as it does if another node applies it. The events of

@@ -75,6 +75,7 @@ class CrossShardTransaction final : public CrossShardCommand,
     void conclude(Args args, const Workspace& workspace, CommitRecord record);
     bool lacks_locks(const Workspace& workspace) const;
     std::string refusal_of(Args args, const CommitRecord& record) const;
+    bool may_stage() const;
     DeclaredKeys::Names shipped_keys(Args args) const;
     bool has_stale_names() const;
     bool is_too_late() const;

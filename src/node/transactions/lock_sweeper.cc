@@ -67,6 +67,7 @@ void LockSweeper::sweep(ShardId shard) {
     for (const AttemptId& id : std::exchange(found_[shard], {})) {
         std::erase(suspects_.at(id).locked, shard);
         std::erase(suspects_.at(id).leftovers, shard);
+        std::erase(suspects_.at(id).with_parts, shard);
     }
     if (!has_tables) return;
 
@@ -81,8 +82,11 @@ void LockSweeper::sweep(ShardId shard) {
                 one.attempt.moves_keys = lock.moves_keys;
                 one.locked.push_back(shard);
             }
-            for (const AttemptId& id : table.leftovers())
-                suspect(found_[shard].emplace_back(id), is_linearizable, 0).leftovers.push_back(shard);
+            for (const AttemptId& id : table.leftovers()) {
+                Suspect& one = suspect(found_[shard].emplace_back(id), is_linearizable, 0);
+                one.leftovers.push_back(shard);
+                if (!table.parts_of(id).empty()) one.with_parts.push_back(shard);
+            }
         });
         if (!is_sound) peers_.runner.check_pages(stored.name());
     }
@@ -127,12 +131,14 @@ void LockSweeper::on_ping(const AttemptId& id, StepSender::Ping answer) {
             end_check(id);
         });
     }
+    const auto then = [this, id](const StepReply&) { end_check(id); };
+    if (!one.with_parts.empty())
+        return port->send(one.attempt.step(StepKind::drop_parts, one.with_parts.front()), then);
     const bool is_needed = answer == StepSender::Ping::unanswered &&
                            peers_.plans.topology().peer(id.node) != nullptr &&
                            peers_.clock.now_ms() - one.running_at_ms < kAbortMarkLifeMs;
     if (one.leftovers.empty() || is_needed) return end_check(id);
-    port->send(one.attempt.step(StepKind::forget, one.leftovers.front()),
-               [this, id](const StepReply&) { end_check(id); });
+    port->send(one.attempt.step(StepKind::forget, one.leftovers.front()), then);
 }
 
 void LockSweeper::end_check(const AttemptId& id) {

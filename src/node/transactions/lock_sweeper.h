@@ -28,6 +28,7 @@ class LockSweeper {
     struct Suspect {
         AttemptRef attempt;
         std::vector<ShardId> locked = {}, leftovers = {};  // as of the last sweep
+        std::vector<ShardId> with_parts = {};              // those of `leftovers` that list parts
         std::vector<ShardId> lapsed = {};
         int64_t running_at_ms = 0;  // when it was first seen, or its executor last answered for it
         std::optional<int64_t> abandoned_at_ms = std::nullopt;  // when its recovery began

@@ -10,6 +10,11 @@ bool PartCells::load(std::string_view name) const {
     return load_in_place(local_.store(), 0, make_key_ref(name, local_.store().hash_seed()));
 }
 
+bool PartCells::has(const StagedPart& part) const {
+    const std::string name = part_cell_name(table_, attempt_, part);
+    return is_stored(local_.store(), 0, make_key_ref(name, local_.store().hash_seed()));
+}
+
 bool PartCells::read(StagedPart& part) const {
     const std::string name = part_cell_name(table_, attempt_, part);
     if (!load(name) || local_.cells().cell(name).empty()) return false;

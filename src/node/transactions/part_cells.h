@@ -15,6 +15,8 @@ class PartCells {
     PartCells(const LocalReplica& local, std::string_view table, const AttemptId& attempt)
         : local_(local), table_(table), attempt_(attempt) {}
 
+    /// True if this copy has the part's cell, or its tombstone.
+    bool has(const StagedPart& part) const;
     /// Sets the part's commands. They are empty if another coordinator has applied it. Returns false if this
     /// copy can't read it.
     [[nodiscard]] bool read(StagedPart& part) const;

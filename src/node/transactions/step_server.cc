@@ -73,6 +73,7 @@ StepReply StepServer::run(Call& call, const ShardStep& step) {
         case StepKind::commit:
         case StepKind::resolve:
         case StepKind::forget:
+        case StepKind::drop_parts:
             break;
     }
     return change_table(call, step);
@@ -187,13 +188,13 @@ std::string StepServer::lack_of_room(ShardId shard) const {
                            : "");
 }
 
-/// The cells of the parts that it erases go too, unless the caller has yet to apply them.
 StepReply StepServer::change_table(const Call& call, const ShardStep& step) {
     CellKeyspace& cells = peers_.local.cells();
     const std::string_view name = call.args[kStepTableAt];
     const std::string_view record = cells.peek(name).value_or(Value{}).bytes;
     HashValue fields(record, 0, named_pages(cells, name, record));
-    LockTable table(fields);
+    const PartCells parts(peers_.local, name, step.attempt);
+    LockTable table(fields, [&parts](const StagedPart& part) { return parts.has(part); });
     StepReply reply = table.run(step, call.now_ms);
     if (!table.has_changed()) return reply;
 
@@ -204,7 +205,7 @@ StepReply StepServer::change_table(const Call& call, const ShardStep& step) {
         cells.put_unannounced(name, ValueType::hash, fields.bytes(), kNoExpiry);
     cells.finish();
     worker_.run.news.changes.resize(noted);  // clients never hear of the table
-    if (step.keys.empty()) PartCells(peers_.local, name, step.attempt).erase(table.erased_parts());
+    if (step.kind == StepKind::drop_parts) parts.erase(table.erased_parts());
     return reply;
 }
 
