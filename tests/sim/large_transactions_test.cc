@@ -260,6 +260,20 @@ TEST_P(LargeRecovery, KeepsBothKeysLockedForAsLongAsItAppliesParts) {
     EXPECT_EQ(ask(4, "HLEN " + y_), ":6000\r\n");
 }
 
+using LargeLeaderlessValues = LargeTransactions;
+
+TEST_P(LargeLeaderlessValues, AreAppliedAtThePaceOfTheSlowestReplica) {
+    fill_list(x_);
+    for (const int64_t delay_us : {int64_t{0}, 150 * kMs}) {
+        cluster_.net.set_clog(2, 4, delay_us);
+        const Connection client = connect(0);
+        write(client, {fmt::format("COPY {} {} REPLACE", x_, y_)});
+        cluster_.run_for(400 * kMs);
+        EXPECT_EQ(client.received->empty(), delay_us != 0);
+        EXPECT_EQ(read(client), ":1\r\n");
+    }
+}
+
 class LargeValuesOfTwoDatacenters : public LeaderClientsFixture {
   protected:
     LargeValuesOfTwoDatacenters()
@@ -280,6 +294,7 @@ TEST_F(LargeValuesOfTwoDatacenters, ArriveWholeInTheOtherOne) {
     EXPECT_THAT(read(reader), testing::MatchesRegex("(:0\r\n)+(:3000000\r\n)+"));
 }
 
+INSTANTIATE_TEST_SUITE_P(Leaderless, LargeLeaderlessValues, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Leaderless, LargeRecovery, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Leaderless, LargeTransactions, testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Linearizable, LargeTransactions, testing::Values(true));

@@ -8,6 +8,10 @@
 namespace torc {
 namespace {
 
+/// A replica that stalls for longer than their product no longer slows a large value down.
+constexpr int64_t kReplicaWaitMs = 500;
+constexpr unsigned kMaxWaitsInVain = 16;
+
 StepReply step_reply_of(std::string_view reply) {
     if (const auto bytes = raw_reply(reply))
         return decode_step_reply(*bytes).value_or(
@@ -66,6 +70,8 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
         if (step.is_linearizable && target == 0) request.node = sender_.peers_.cluster.self;
         if (step.kind == StepKind::apply && !step.keys.empty()) {
             use_clients_session(request, target);
+            if (!step.is_linearizable && request.session != 0)
+                on_reply = paced(request, target, std::move(on_reply));
             if (step.moves_keys && step.shard != step.primary)
                 on_reply = sender_.after_sync(step.shard, std::move(on_reply));
         }
@@ -92,6 +98,37 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
         PeerLayer& peers = sender_.peers_;
         const NodeId coordinator = remote_coordinator_of(peers.plans.plan(step.shard));
         return step.is_linearizable && peers.links.dialled(coordinator) == nullptr ? 0 : coordinator;
+    }
+
+    /// After each part of a large value, waits a moment for the replicas beyond the quorum. One that fell far
+    /// behind would hold the whole difference in memory while it is repaired.
+    OnReply paced(const ForwardedRequest& apply, NodeId target, OnReply on_reply) {
+        return [self = shared_from_this(), shard = apply.shard, session = apply.session,
+                writes = apply.writes, target, on_reply = std::move(on_reply)](const StepReply& reply) {
+            if (reply.cursor == 0 || self->waits_in_vain_ >= kMaxWaitsInVain) return on_reply(reply);
+            ForwardedRequest wait;
+            wait.node = target != 0 ? target : self->sender_.peers_.cluster.self;
+            wait.session = session;
+            wait.writes = writes;
+            self->wait_for_replicas(std::move(wait), shard, [on_reply, reply] { on_reply(reply); });
+        };
+    }
+
+    void wait_for_replicas(ForwardedRequest wait, ShardId shard, std::function<void()> then) {
+        PeerLayer& peers = sender_.peers_;
+        const auto is_awaited = [&](const Replica& replica) {
+            return replica.alive && replica.id != wait.node;
+        };
+        const std::string count =
+            std::to_string(std::ranges::count_if(peers.plans.plan(shard).replicas, is_awaited));
+        const std::string timeout = std::to_string(kReplicaWaitMs);
+        wait.commands.add({"wait", count, timeout});
+        wait.deadline_ms = now_ms() + kReplicaWaitMs + peers.clock.request_timeout_ms();
+        sender_.send(std::move(wait), [self = shared_from_this(), began_ms = now_ms(),
+                                       then = std::move(then)](std::string_view) {
+            self->waits_in_vain_ = self->now_ms() - began_ms >= kReplicaWaitMs ? self->waits_in_vain_ + 1 : 0;
+            then();
+        });
     }
 
     std::shared_ptr<Session> shared_session(const ShardStep& step) {
@@ -121,6 +158,7 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
     std::shared_ptr<ReplyQueue> client_;
     std::weak_ptr<Session> last_session_;
     std::pair<AttemptId, StepKind> last_use_;  // of that
+    unsigned waits_in_vain_ = 0;               // in a row
 };
 
 SharedStepPort StepSender::port(Consistency level, const ClientCore* client) {
