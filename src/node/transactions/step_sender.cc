@@ -12,6 +12,14 @@ namespace {
 constexpr int64_t kReplicaWaitMs = 500;
 constexpr unsigned kMaxWaitsInVain = 16;
 
+/// For an internal command, which no statistics count, so it needs no trace.
+ForwardedRequest request_of(const std::vector<std::string_view>& words) {
+    ForwardedRequest request;
+    request.commands.add(words);
+    request.trace = {};
+    return request;
+}
+
 StepReply step_reply_of(std::string_view reply) {
     if (const auto bytes = raw_reply(reply))
         return decode_step_reply(*bytes).value_or(
@@ -59,8 +67,7 @@ class StepSender::Port final : public StepPort, public std::enable_shared_from_t
         std::vector<std::string_view> words = {command.name, bytes, table};
         for (const StepKey& key : step.keys) words.emplace_back(key.name);
 
-        ForwardedRequest request;
-        request.commands.add(words);
+        ForwardedRequest request = request_of(words);
         request.shard = step.shard;
         request.write = (command.flags & kWrite) != 0;
         request.gives_up_on_suspect = step.is_linearizable || step.kind != StepKind::apply;
@@ -172,7 +179,6 @@ void StepSender::send(ForwardedRequest request, std::function<void(std::string_v
         if (session == nullptr) session = std::make_shared<Session>(*this);
         request.session = session->id;
     }
-    request.trace = {};
     request.resendable = !request.write;
     request.done = [this, session = std::move(session),
                     on_reply = std::move(on_reply)](std::string_view reply) mutable {
@@ -206,8 +212,7 @@ StepPort::OnReply StepSender::after_sync(ShardId shard, StepPort::OnReply on_rep
 }
 
 void StepSender::ask_to_sync(NodeId replica, const std::shared_ptr<OnSync>& pending) {
-    ForwardedRequest request;
-    request.commands.add({kSyncLogCommand.name});
+    ForwardedRequest request = request_of({kSyncLogCommand.name});
     request.node = replica;
     request.deadline_ms = peers_.clock.now_ms() + kMaxLogSyncMs;
     send(std::move(request), [pending](std::string_view answer) {
@@ -230,8 +235,7 @@ void StepSender::ping(const AttemptId& attempt, std::function<void(Ping)> done) 
     if (attempt.node != peers_.cluster.self &&
         (peer == nullptr || !peer->usable() || peers_.links.dialled(attempt.node) == nullptr))
         return after_pause_.push_back([done = std::move(done)] { done(Ping::unanswered); });
-    ForwardedRequest request;
-    request.commands.add({kPingAttemptCommand.name, std::to_string(attempt.number)});
+    ForwardedRequest request = request_of({kPingAttemptCommand.name, std::to_string(attempt.number)});
     request.node = attempt.node;
     request.deadline_ms = peers_.clock.now_ms() + kPingTimeoutMs;
     send(std::move(request), [done = std::move(done)](std::string_view reply) {
