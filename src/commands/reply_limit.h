@@ -1,4 +1,4 @@
-// What `max-reply-size` means for the reply of one command. The functions are thread-safe.
+// Applies `max-reply-size` to the reply of one command. The functions are thread-safe.
 #pragma once
 
 #include <algorithm>

@@ -8,7 +8,7 @@
 namespace torc {
 namespace {
 
-/// A replica that stalls for longer than their product no longer slows a large value down.
+/// The timeout of the WAIT between two parts, and the timeouts in a row after which the executor sends none.
 constexpr int64_t kReplicaWaitMs = 500;
 constexpr unsigned kMaxWaitsInVain = 16;
 
