@@ -30,6 +30,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"types", {"base", "resp"}},
     {"rdb", {"base", "resp", "types"}},
     {"import", {"base", "tls", "resp", "client", "types", "rdb", "cluster"}},
+    {"search", {"base", "resp", "types", "cluster"}},
     {"engine", {"base"}},
     {"cluster", {"base"}},
     {"consensus", {"base", "cluster"}},
@@ -67,6 +68,7 @@ const std::map<std::string, Folders> kMayInclude = {
 const std::map<std::string, std::vector<std::string>> kLayers = {
     {"base", {"", "bytes", "text", "hashing", "random", "io", "memory", "config"}},
     {"types", {"common", "list", "zset", "hash", "stream", "", "bloom", "json", "table", "consistency"}},
+    {"search", {"vector", "text", "schema", "query", "index", "aggregate", "replies"}},
     {"engine", {"format", "table", "log", "index", "tier", "maintenance", "archive", "check", "store", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
     {"consensus", {"", "state", "election", "replication", "roles"}},

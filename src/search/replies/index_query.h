@@ -1,0 +1,63 @@
+// A command that reads an index. It runs in two steps: each node makes a *part* from the shards that it was
+// given, and the client's node merges the parts into the reply. A single server has one part.
+//
+// Thread rule: any one thread. An error's message is a whole error reply.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "cluster/wire/shard_set.h"
+#include "resp/reply.h"
+#include "search/schema/definition.h"
+#include "search/schema/document.h"
+
+namespace torc {
+
+class CursorTable;
+class SearchIndex;
+
+/// A step asks it about every millisecond. If it returns an error, such as a timeout, the step returns that.
+using QueryWatch = std::function<Result<void>()>;
+
+struct PartScope {
+    const ShardSet& shards;  // documents of the others don't exist for this part
+    DocumentSource& documents;
+    QueryWatch watch;
+    uint64_t max_bytes = UINT64_MAX;  // of the part, and of what a step holds in memory
+    bool is_only_part = false;
+    double indexed_share = 1;  // below 1 while the index is being built; only FT.INFO runs then
+};
+
+struct MergeScope {
+    CursorTable& cursors;
+    std::string_view user;
+    int64_t now_ms = 0;  // monotonic
+    QueryWatch watch;
+    uint64_t max_bytes = UINT64_MAX;
+};
+
+class IndexQuery {
+  public:
+    virtual ~IndexQuery() = default;
+
+    /// The command's TIMEOUT, where 0 means none.
+    virtual std::optional<int64_t> timeout_ms() const { return std::nullopt; }
+    virtual Result<std::string> make_part(const SearchIndex& index, const PartScope& scope) const = 0;
+    /// Checks the parts' bytes. After an error the caller drops what was written.
+    virtual Result<void> merge(std::span<const std::string_view> parts, const MergeScope& scope,
+                               ReplyWriter& reply) const = 0;
+};
+
+/// `words` are those behind the index's name, and must outlive the query.
+using ParseIndexQuery = Result<std::unique_ptr<IndexQuery>>(std::shared_ptr<const IndexDefinition> definition,
+                                                            std::span<const std::string_view> words);
+ParseIndexQuery parse_search_query, parse_aggregate_query, parse_info_query, parse_tag_values_query;
+
+}  // namespace torc
