@@ -75,6 +75,7 @@ struct QueryNode {
 struct ParsedQuery {
     QueryNode filter;
     std::optional<VectorClause> nearest;  // `=>[KNN ...]`
+    std::string language = {};            // in which the query's words are stemmed
 };
 
 }  // namespace torc

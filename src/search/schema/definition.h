@@ -40,15 +40,18 @@ struct IndexDefinition {
     std::vector<std::string> prefixes;  // never empty; "" covers all keys
     std::string language = "english";
     bool has_own_stop_words = false;
-    std::vector<std::string> stop_words;  // sorted, in lower case
+    std::vector<std::string> stop_words;  // sorted, in lower case; the default ones unless it has its own
     double score = 1;
     std::string score_field;  // a path; empty: none
+    JsonPath score_json_path = {};
     bool skips_initial_scan = false;
     std::vector<FieldSpec> fields;
     /// The fields of a hash that indexing reads, each once.
     std::vector<std::string> hash_fields;
 
     bool covers(std::string_view key) const;
+    /// `word` is in lower case.
+    bool is_stop_word(std::string_view word) const;
     /// Finds a field by its `name`. Returns null if there is none.
     const FieldSpec* field(std::string_view field_name) const;
     FieldNumber number_of(const FieldSpec& spec) const {
@@ -59,6 +62,7 @@ struct IndexDefinition {
 /// `words` are those of FT.CREATE from the index's name on.
 Result<IndexDefinition> parse_definition(std::span<const std::string_view> words);
 /// `words` are those of FT.ALTER behind the index's name.
-Result<IndexDefinition> altered_definition(const IndexDefinition& old, std::span<const std::string_view> words);
+Result<IndexDefinition> altered_definition(const IndexDefinition& old,
+                                           std::span<const std::string_view> words);
 
 }  // namespace torc
