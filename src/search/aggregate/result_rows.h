@@ -1,0 +1,43 @@
+// The finished rows of an aggregation, packed, and the reply that shows them. They are kept apart from the
+// protocol, since a cursor may be read through another connection than the one that made it.
+//
+// Thread rule: a value.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "cluster/wire/wire.h"
+#include "resp/reply.h"
+#include "search/aggregate/value.h"
+
+namespace torc::aggregate {
+
+class ResultRows {
+  public:
+    struct Property {
+        std::string_view name;
+        const Value* value = nullptr;
+    };
+
+    /// `total` is the number that each reply begins with.
+    explicit ResultRows(uint64_t total) : total_(total) {}
+
+    void add(std::span<const Property> row);
+    size_t size() const { return starts_.size(); }
+    uint64_t bytes() const { return packed_.size() + starts_.size() * sizeof(size_t); }
+
+    /// Writes `count` rows from the row `first` on. They must exist.
+    void write(ReplyWriter& reply, size_t first, size_t count) const;
+
+  private:
+    void write_row(ReplyWriter& reply, size_t row) const;
+
+    uint64_t total_;
+    WireWriter packed_;
+    std::vector<size_t> starts_;  // of each row in `packed_`
+};
+
+}  // namespace torc::aggregate
