@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -13,27 +12,14 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "cluster/wire/shard_set.h"
 #include "resp/reply.h"
+#include "search/index/part_scope.h"
 #include "search/schema/definition.h"
-#include "search/schema/document.h"
 
 namespace torc {
 
 class CursorTable;
 class SearchIndex;
-
-/// A step asks it about every millisecond. If it returns an error, such as a timeout, the step returns that.
-using QueryWatch = std::function<Result<void>()>;
-
-struct PartScope {
-    const ShardSet& shards;  // documents of the others don't exist for this part
-    DocumentSource& documents;
-    QueryWatch watch;
-    uint64_t max_bytes = UINT64_MAX;  // of the part, and of what a step holds in memory
-    bool is_only_part = false;
-    double indexed_share = 1;  // below 1 while the index is being built; only FT.INFO runs then
-};
 
 struct MergeScope {
     CursorTable& cursors;
