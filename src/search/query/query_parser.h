@@ -14,8 +14,12 @@
 namespace torc {
 
 /// Of parentheses, negations and field names. The tree is at most three times as deep.
-inline constexpr size_t kMaxQueryDepth = 64;
-/// Words, tags, ranges and operators.
+inline constexpr size_t kMaxQueryDepth = 128;
+/// Of the query string, and again of the parameters' values, which count at each use.
+inline constexpr size_t kMaxQueryBytes = 16 << 20;
+/// Words, clauses and operators. A list of tags is one clause.
+inline constexpr size_t kMaxQueryNodes = 8192;
+/// Words and tags.
 inline constexpr size_t kMaxQueryTerms = 65'536;
 /// Of a wildcard pattern or a fuzzy word.
 inline constexpr size_t kMaxTermPatternBytes = 256;

@@ -44,6 +44,7 @@ struct IndexDefinition {
     double score = 1;
     std::string score_field;  // a path; empty: none
     JsonPath score_json_path = {};
+    /// Only shown: each replica derives its index from all of its keys, as Redis does after a restart.
     bool skips_initial_scan = false;
     std::vector<FieldSpec> fields;
     /// The fields of a hash that indexing reads, each once.

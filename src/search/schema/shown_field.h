@@ -30,7 +30,8 @@ struct ShownField {
     std::string text;
     JsonKind kind = JsonKind::string;  // all values of a hash are strings
 };
-/// Shows a path's first match, or nothing if it has none. A JSON null is a match, with the kind `null`.
+/// Shows a path's first match, or nothing if it has none or is too costly (types/json/json_budget.h). A JSON
+/// null is a match, with the kind `null`.
 std::optional<ShownField> show_field(const FieldSource& source, const Document& document);
 
 }  // namespace torc

@@ -14,5 +14,6 @@ void append_folded(std::string& out, std::string_view text);
 std::string folded_text(std::string_view text);
 /// The view is of `text` if that is lower-case ASCII, and else of `scratch`.
 std::string_view folded_text(std::string_view text, std::string& scratch);
+bool is_folded_ascii(std::string_view text);
 
 }  // namespace torc
