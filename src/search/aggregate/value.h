@@ -70,6 +70,10 @@ std::string text_of_number(double number);
 /// A total order: nothing, numbers (NaN last), strings by their bytes, lists.
 std::weak_ordering compare_values(const Value& a, const Value& b);
 
+struct ValueOrder {
+    bool operator()(const Value& a, const Value& b) const { return compare_values(a, b) < 0; }
+};
+
 inline void write_double(WireWriter& out, double number) {
     out.u64(std::bit_cast<uint64_t>(number));
 }
