@@ -18,7 +18,8 @@ bool Budget::poll() {
 }
 
 bool Budget::exceed() {
-    return stop(Error{ErrorKind::refused, "ERR The aggregation needs more than " + std::to_string(max_bytes_) +
+    return stop(Error{ErrorKind::refused, "ERR The aggregation needs more than " +
+                                              std::to_string(max_bytes_) +
                                               " bytes of memory. Narrow the query, or add a LIMIT"});
 }
 

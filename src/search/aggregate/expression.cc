@@ -24,13 +24,20 @@ class Evaluator {
     const Value& look_up_or_compute(const Expression& expression, Value& made) {
         const std::vector<Expression>& operands = expression.operands;
         switch (expression.kind) {
-            case Expression::Kind::literal: return expression.value;
-            case Expression::Kind::property: return property(expression);
-            case Expression::Kind::choice: return value_of(operands[is_true(operands[0]) ? 1 : 2], made);
-            case Expression::Kind::chain: return made = chain(expression);
-            case Expression::Kind::negation: return made = Value::of_truth(!is_true(operands[0]));
-            case Expression::Kind::exists: return made = Value::of_truth(exists(operands[0]));
-            case Expression::Kind::call: return made = call(expression);
+            case Expression::Kind::literal:
+                return expression.value;
+            case Expression::Kind::property:
+                return property(expression);
+            case Expression::Kind::choice:
+                return value_of(operands[is_true(operands[0]) ? 1 : 2], made);
+            case Expression::Kind::chain:
+                return made = chain(expression);
+            case Expression::Kind::negation:
+                return made = Value::of_truth(!is_true(operands[0]));
+            case Expression::Kind::exists:
+                return made = Value::of_truth(exists(operands[0]));
+            case Expression::Kind::call:
+                return made = call(expression);
         }
         std::unreachable();
     }
@@ -43,8 +50,9 @@ class Evaluator {
     const Value& property(const Expression& expression) {
         const Value& value = row_.values[expression.slot];
         if (value.is_absent()) {
-            budget_.stop("Could not find the value for a parameter name, consider using EXISTS if applicable for " +
-                         expression.value.to_text());
+            budget_.stop(
+                "Could not find the value for a parameter name, consider using EXISTS if applicable for " +
+                expression.value.to_text());
         }
         return value;
     }
@@ -87,23 +95,35 @@ class Evaluator {
                 return budget_.stop("Error converting string to a number");
         }
         switch (op) {
-            case Operator::equal: return order == 0;
-            case Operator::unequal: return order != 0;
-            case Operator::less: return order < 0;
-            case Operator::at_most: return order <= 0;
-            case Operator::greater: return order > 0;
-            default: return order >= 0;
+            case Operator::equal:
+                return order == 0;
+            case Operator::unequal:
+                return order != 0;
+            case Operator::less:
+                return order < 0;
+            case Operator::at_most:
+                return order <= 0;
+            case Operator::greater:
+                return order > 0;
+            default:
+                return order >= 0;
         }
     }
 
     static double calculate(double a, Operator op, double b) {
         switch (op) {
-            case Operator::add: return a + b;
-            case Operator::subtract: return a - b;
-            case Operator::multiply: return a * b;
-            case Operator::divide: return b != 0 ? a / b : std::numeric_limits<double>::quiet_NaN();
-            case Operator::remainder: return std::fmod(a, b);
-            default: return std::pow(a, b);
+            case Operator::add:
+                return a + b;
+            case Operator::subtract:
+                return a - b;
+            case Operator::multiply:
+                return a * b;
+            case Operator::divide:
+                return b != 0 ? a / b : std::numeric_limits<double>::quiet_NaN();
+            case Operator::remainder:
+                return std::fmod(a, b);
+            default:
+                return std::pow(a, b);
         }
     }
 

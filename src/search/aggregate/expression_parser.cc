@@ -21,13 +21,20 @@ struct OperatorSign {
 
 // A sign stands before those that it begins with.
 constexpr OperatorSign kSigns[] = {
-    {"||", Operator::either, kOr},          {"&&", Operator::both, kAnd},
-    {"==", Operator::equal, kComparison},   {"!=", Operator::unequal, kComparison},
-    {"<=", Operator::at_most, kComparison}, {">=", Operator::at_least, kComparison},
-    {"<", Operator::less, kComparison},     {">", Operator::greater, kComparison},
-    {"+", Operator::add, kSum},             {"-", Operator::subtract, kSum},
-    {"*", Operator::multiply, kProduct},    {"/", Operator::divide, kProduct},
-    {"%", Operator::remainder, kProduct},   {"^", Operator::power, kPower},
+    {"||", Operator::either, kOr},
+    {"&&", Operator::both, kAnd},
+    {"==", Operator::equal, kComparison},
+    {"!=", Operator::unequal, kComparison},
+    {"<=", Operator::at_most, kComparison},
+    {">=", Operator::at_least, kComparison},
+    {"<", Operator::less, kComparison},
+    {">", Operator::greater, kComparison},
+    {"+", Operator::add, kSum},
+    {"-", Operator::subtract, kSum},
+    {"*", Operator::multiply, kProduct},
+    {"/", Operator::divide, kProduct},
+    {"%", Operator::remainder, kProduct},
+    {"^", Operator::power, kPower},
 };
 
 bool is_letter(char c) {
@@ -41,7 +48,8 @@ bool is_name_byte(char c) {
 /// Precedence climbing. After the first error the text seems to have ended, so all loops and calls return.
 class Parser {
   public:
-    Parser(std::string_view text, const SlotFinder& find_slot) : text_(text), rest_(text), find_slot_(find_slot) {}
+    Parser(std::string_view text, const SlotFinder& find_slot)
+        : text_(text), rest_(text), find_slot_(find_slot) {}
 
     Result<Expression> parse() {
         Expression whole = expression(kOr);
@@ -53,7 +61,8 @@ class Parser {
   private:
     Expression expression(int weakest) {
         if (depth_ == kMaxExpressionDepth)
-            return refuse("An expression may nest at most " + std::to_string(kMaxExpressionDepth) + " levels deep");
+            return refuse("An expression may nest at most " + std::to_string(kMaxExpressionDepth) +
+                          " levels deep");
         ++depth_;
         Expression chain{.kind = Expression::Kind::chain};
         chain.operands.push_back(operand());
@@ -138,7 +147,8 @@ class Parser {
             if (!take(")")) return syntax_error();
         }
         const size_t count = call.operands.size();
-        if (call.function ? !call.function->takes(count) : count != (call.kind == Expression::Kind::exists ? 1 : 3))
+        if (call.function ? !call.function->takes(count)
+                          : count != (call.kind == Expression::Kind::exists ? 1 : 3))
             return refuse("Wrong number of arguments for " + std::string(name) + "()");
         return call;
     }
@@ -163,11 +173,14 @@ class Parser {
         return byte;
     }
 
-    std::string_view next_word() const { return {rest_.begin(), std::ranges::find_if_not(rest_, is_name_byte)}; }
+    std::string_view next_word() const {
+        return {rest_.begin(), std::ranges::find_if_not(rest_, is_name_byte)};
+    }
 
     Expression syntax_error() {
         if (error_) return {};
-        return refuse("Syntax error at offset " + std::to_string(text_.size() - rest_.size()) + " near " + quoted_word(rest_));
+        return refuse("Syntax error at offset " + std::to_string(text_.size() - rest_.size()) + " near " +
+                      quoted_word(rest_));
     }
 
     Expression refuse(const std::string& reason) { return stop({ErrorKind::invalid, "ERR " + reason}); }

@@ -10,8 +10,9 @@ Result<Value> Function::call(FunctionArguments arguments) const {
     for (size_t i = 0; i < std::min(arguments.size(), parameters.size()); ++i) {
         const bool wants_string = parameters[i] == 's', wants_number = parameters[i] == 'n';
         if ((wants_string && !arguments[i]->string()) || (wants_number && !arguments[i]->number())) {
-            return fail(ErrorKind::invalid, "ERR Argument " + std::to_string(i + 1) + " of " + std::string(name) +
-                                                "() must be a " + (wants_string ? "string" : "number"));
+            return fail(ErrorKind::invalid, "ERR Argument " + std::to_string(i + 1) + " of " +
+                                                std::string(name) + "() must be a " +
+                                                (wants_string ? "string" : "number"));
         }
     }
     return body(arguments);

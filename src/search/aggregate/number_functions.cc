@@ -40,7 +40,8 @@ std::optional<geo::Point> point_of_arguments(FunctionArguments arguments) {
 }
 
 Result<Value> geodistance(FunctionArguments arguments) {
-    const bool begins_with_pair = arguments.size() == 4 || (arguments.size() == 3 && arguments[0]->to_number());
+    const bool begins_with_pair =
+        arguments.size() == 4 || (arguments.size() == 3 && arguments[0]->to_number());
     const size_t middle = begins_with_pair ? 2 : 1;
     const auto from = point_of_arguments(arguments.first(middle));
     const auto to = point_of_arguments(arguments.subspan(middle));

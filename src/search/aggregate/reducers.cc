@@ -27,7 +27,8 @@ void read_each(WireReader& in, Budget& budget, const auto& read_one) {
 
 /// Visits the elements of a list, or else the value itself.
 void for_each_element(const Value& value, const auto& visit) {
-    for (const Value& element : value.list() ? std::span(*value.list()) : std::span(&value, 1)) visit(element);
+    for (const Value& element : value.list() ? std::span(*value.list()) : std::span(&value, 1))
+        visit(element);
 }
 
 class Count final : public ReducerState {
@@ -123,7 +124,8 @@ class Quantile final : public ReducerState {
     }
     Value finish() override {
         if (numbers_.empty()) return Value(kNoNumber);
-        const double rank = std::max(1.0, std::ceil(reducer_.quantile * static_cast<double>(numbers_.size())));
+        const double rank =
+            std::max(1.0, std::ceil(reducer_.quantile * static_cast<double>(numbers_.size())));
         const auto place = numbers_.begin() + static_cast<ptrdiff_t>(rank) - 1;
         std::nth_element(numbers_.begin(), place, numbers_.end());
         return Value(*place);
@@ -153,7 +155,8 @@ class DistinctValues : public ReducerState {
 
   protected:
     void keep(const Value& value) {
-        if (!value.is_nothing() && values_.insert(value).second) bytes_ += Budget::kTreeNodeBytes + value.bytes();
+        if (!value.is_nothing() && values_.insert(value).second)
+            bytes_ += Budget::kTreeNodeBytes + value.bytes();
     }
 
     std::set<Value, ValueOrder> values_;
@@ -330,7 +333,8 @@ Result<bool> sample_arguments(Reducer& reducer, Words words, const SlotFinder&) 
     const auto size = words.size() == 1 ? parse_digits(words[0]) : std::nullopt;
     if (!size) return false;
     if (*size > kMaxSampleSize)
-        return fail(ErrorKind::refused, "ERR Sample size too large: at most " + std::to_string(kMaxSampleSize));
+        return fail(ErrorKind::refused,
+                    "ERR Sample size too large: at most " + std::to_string(kMaxSampleSize));
     reducer.sample_size = *size;
     return true;
 }

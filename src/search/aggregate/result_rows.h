@@ -22,10 +22,9 @@ class ResultRows {
         const Value* value = nullptr;
     };
 
-    /// `total` is the number that each reply begins with.
-    explicit ResultRows(uint64_t total) : total_(total) {}
-
     void add(std::span<const Property> row);
+    /// The number that each reply begins with.
+    void set_total(uint64_t total) { total_ = total; }
     size_t size() const { return starts_.size(); }
     uint64_t bytes() const { return packed_.size() + starts_.size() * sizeof(size_t); }
 
@@ -35,7 +34,7 @@ class ResultRows {
   private:
     void write_row(ReplyWriter& reply, size_t row) const;
 
-    uint64_t total_;
+    uint64_t total_ = 0;
     WireWriter packed_;
     std::vector<size_t> starts_;  // of each row in `packed_`
 };

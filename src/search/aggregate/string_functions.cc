@@ -37,7 +37,8 @@ size_t occurrences(std::string_view text, std::string_view pattern) {
     if (pattern.size() > text.size()) return 0;
     std::vector<uint32_t> border(pattern.size() + 1);  // by the length of a prefix
     const auto extend = [&](uint32_t matched, char next) {
-        while (matched > 0 && (matched == pattern.size() || pattern[matched] != next)) matched = border[matched];
+        while (matched > 0 && (matched == pattern.size() || pattern[matched] != next))
+            matched = border[matched];
         return pattern[matched] == next ? matched + 1 : 0;
     };
     for (size_t i = 1; i < pattern.size(); ++i) border[i + 1] = extend(border[i], pattern[i]);
@@ -82,8 +83,8 @@ Result<Value> format(FunctionArguments arguments) {
             text += argument.is_nothing() ? "(null)" : argument.to_text();
         }
         if (text.size() > kMaxFormattedBytes) {
-            return fail(ErrorKind::refused,
-                        "ERR The result of format() exceeds " + std::to_string(kMaxFormattedBytes) + " bytes");
+            return fail(ErrorKind::refused, "ERR The result of format() exceeds " +
+                                                std::to_string(kMaxFormattedBytes) + " bytes");
         }
     }
     return Value(std::move(text));

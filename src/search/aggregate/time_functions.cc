@@ -57,7 +57,8 @@ Result<Value> timefmt(FunctionArguments arguments) {
 
 Result<Value> parsetime(FunctionArguments arguments) {
     std::tm date{};
-    if (!strptime(arguments[0]->string()->c_str(), arguments[1]->string()->c_str(), &date)) return Value::null();
+    if (!strptime(arguments[0]->string()->c_str(), arguments[1]->string()->c_str(), &date))
+        return Value::null();
     return Value(static_cast<double>(timegm(&date)));
 }
 

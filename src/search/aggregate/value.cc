@@ -87,8 +87,11 @@ std::weak_ordering compare_values(const Value& a, const Value& b) {
     if (a.kind() != b.kind()) return a.kind() <=> b.kind();
     if (a.number()) return compare_numbers(*a.number(), *b.number());
     if (a.string()) return *a.string() <=> *b.string();
-    return std::lexicographical_compare_three_way(a.list()->begin(), a.list()->end(), b.list()->begin(),
-                                                  b.list()->end(), compare_values);
+    return compare_lists(*a.list(), *b.list());
+}
+
+std::weak_ordering compare_lists(const Value::List& a, const Value::List& b) {
+    return std::lexicographical_compare_three_way(a.begin(), a.end(), b.begin(), b.end(), compare_values);
 }
 
 void write_value(WireWriter& out, const Value& value) {

@@ -69,6 +69,7 @@ std::string text_of_number(double number);
 
 /// A total order: nothing, numbers (NaN last), strings by their bytes, lists.
 std::weak_ordering compare_values(const Value& a, const Value& b);
+std::weak_ordering compare_lists(const Value::List& a, const Value::List& b);
 
 struct ValueOrder {
     bool operator()(const Value& a, const Value& b) const { return compare_values(a, b) < 0; }

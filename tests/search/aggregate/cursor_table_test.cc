@@ -13,7 +13,8 @@ class CursorTableTest : public testing::Test {
 
     /// Opens a cursor over rows whose property `n` counts from 0, and returns the reply or the error.
     std::string open(int size, CursorTable::Options options, int64_t now_ms = 0) {
-        aggregate::ResultRows rows(static_cast<uint64_t>(size));
+        aggregate::ResultRows rows;
+        rows.set_total(static_cast<uint64_t>(size));
         for (int i = 0; i < size; ++i) {
             const aggregate::Value value(i);
             rows.add({{{"n", &value}}});

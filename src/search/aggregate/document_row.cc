@@ -1,0 +1,74 @@
+#include "search/aggregate/document_row.h"
+
+#include <bit>
+#include <utility>
+
+#include "resp/number.h"
+
+namespace torc::aggregate {
+namespace {
+
+Value value_of_field(MatchedValue& field) {
+    if (field.number) return Value(*field.number);
+    if (!field.shown) return {};
+    const JsonKind kind = field.shown->kind;
+    if (kind == JsonKind::null) return Value::null();
+    if (kind == JsonKind::boolean || kind == JsonKind::integer || kind == JsonKind::number) {
+        if (const auto number = parse_double(field.shown->text)) return Value(*number);
+    }
+    return Value(std::move(field.shown->text));
+}
+
+Value value_of_document(const Document& document) {
+    Value::List list;
+    if (document.is_json()) {
+        list.emplace_back(std::string_view("$"));
+        list.emplace_back(document.json);
+    }
+    list.reserve(2 * document.fields.size());
+    for (const Document::Field& field : document.fields) {
+        list.emplace_back(field.name);
+        list.emplace_back(field.value);
+    }
+    return Value(std::move(list));
+}
+
+Value value_of_source(const Source& source, const MatchedDocument& match) {
+    switch (source.kind) {
+        case Source::Kind::key:
+            return Value(match.key);
+        case Source::Kind::score:
+            return Value(match.score);
+        case Source::Kind::field:
+            return value_of_field(match.values[source.number]);
+        case Source::Kind::whole:
+            return value_of_document(*match.document);
+        case Source::Kind::distance:
+            break;
+    }
+    const std::optional<double>& distance = match.distances[source.number];
+    return distance ? Value(*distance) : Value();
+}
+
+std::string order_of_distance(double distance) {
+    constexpr uint64_t kSignBit = uint64_t{1} << 63;
+    const auto bits = std::bit_cast<uint64_t>(distance + 0.0);  // which turns -0 into 0
+    return order_of_rank((bits & kSignBit) != 0 ? ~bits : bits | kSignBit);
+}
+
+}  // namespace
+
+MatchRequest match_request_of(const Plan& plan) {
+    return {plan.query, plan.scorer, plan.fields, plan.whole_slot.has_value()};
+}
+
+void load_row(const Plan& plan, const MatchedDocument& match, Row& row) {
+    row.order.clear();
+    if (plan.query.nearest) row.order = order_of_distance(match.distances[0].value_or(0));
+    row.order += match.key;
+    row.values.clear();
+    row.values.resize(plan.segments[0].slots);
+    for (const Source& source : plan.sources) row.values[source.slot] = value_of_source(source, match);
+}
+
+}  // namespace torc::aggregate
