@@ -1,5 +1,5 @@
-// The vectors of one field, by the caller's document numbers, which should be dense and may be reused. A
-// document may have several vectors, and its nearest one counts.
+// The vectors of one field, by the caller's document numbers, which must be below 2^31 - 1, should be dense,
+// and may be reused. A document may have several vectors, and its nearest one counts.
 //
 // Thread rule: any thread. It has its own lock, which the caller may take while holding one of its own.
 #pragma once
@@ -18,7 +18,7 @@
 namespace torc {
 
 struct PreparedVector {
-    uint64_t hash = 0;  // of the blob
+    uint64_t hash = 0;  // of the code
     std::string code;
 };
 
@@ -53,6 +53,7 @@ class VectorIndex {
     struct Figures {
         uint64_t vectors = 0;
         uint64_t bytes = 0;          // of memory
+        uint64_t spare_bytes = 0;    // about so many of those are left from erased vectors, for new ones
         uint64_t unlinked = 0;       // what link_step() has left to do; 0 while loading
         uint64_t graph_changes = 0;  // nodes linked or unlinked since the start
     };
