@@ -83,6 +83,16 @@ QueryNode take_tag_clause(QueryReader& reader, const QueryToken& field_name) {
     return node;
 }
 
+QueryNode take_tag_groups_clause(QueryReader& reader, const QueryToken& field_name) {
+    QueryNode node = reader.make_node(QueryNode::Kind::any_of);
+    do {
+        reader.expect('{');
+        node.children.push_back(take_tag_clause(reader, field_name));
+    } while (reader.accept('|'));
+    reader.expect(')');
+    return node;
+}
+
 QueryNode take_range_clause(QueryReader& reader, const QueryToken& field_name) {
     using namespace field_clauses_cc;
     for (const std::string_view shape_test : {"WITHIN", "CONTAINS", "INTERSECTS", "DISJOINT"})

@@ -10,6 +10,8 @@ namespace torc {
 
 /// `@field:{`
 QueryNode take_tag_clause(QueryReader& reader, const QueryToken& field_name);
+/// `@field:(`, before `{a}|{b})`. Redis has no such form, but LangChain.js writes a list of tags so.
+QueryNode take_tag_groups_clause(QueryReader& reader, const QueryToken& field_name);
 /// `@field:[`, for numbers or a circle
 QueryNode take_range_clause(QueryReader& reader, const QueryToken& field_name);
 /// `@field`, before `>=` or its kin

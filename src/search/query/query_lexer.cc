@@ -73,7 +73,7 @@ std::optional<QueryToken> QueryLexer::scan_operator() {
     const char first = text_[at_], second = byte_at(at_ + 1);
     if (first == '=' && second == '>') return cut(QueryToken::Kind::arrow, at_, at_ + 2);
     if (first == '@') {
-        const size_t end = end_of_word(at_ + 1);
+        const size_t end = end_of_field_name(at_ + 1);
         if (end > at_ + 1) return cut(QueryToken::Kind::field, at_ + 1, end);
     }
     if (is_dialect_1_ || !is_behind_field_) return std::nullopt;
@@ -138,6 +138,15 @@ size_t QueryLexer::end_of_word(size_t at) const {
         else
             return at;
     }
+}
+
+/// LangChain.js doesn't escape the dots and dashes of a name such as `metadata.year`. In Redis they end the
+/// name, but no valid query goes on like that.
+size_t QueryLexer::end_of_field_name(size_t at) const {
+    size_t end = end_of_word(at);
+    while (end > at && (byte_at(end) == '.' || byte_at(end) == '-') && is_search_word_byte(byte_at(end + 1)))
+        end = end_of_word(end + 1);
+    return end;
 }
 
 size_t QueryLexer::end_of_digits(size_t at) const {

@@ -72,6 +72,7 @@ class QueryLexer {
     char byte_at(size_t at) const { return at < text_.size() ? text_[at] : '\0'; }
     // Each of these returns `at` if no such token begins there.
     size_t end_of_word(size_t at) const;
+    size_t end_of_field_name(size_t at) const;
     size_t end_of_digits(size_t at) const;
     size_t end_of_number(size_t at) const;
     size_t end_of_quoted(size_t at) const;

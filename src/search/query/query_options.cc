@@ -23,11 +23,9 @@ void take_parameters(OptionWords& words, QueryOptions& options) {
 
 TextScorer take_scorer(OptionWords& words) {
     constexpr std::pair<std::string_view, TextScorer> kScorers[] = {
-        {"BM25STD", TextScorer::bm25std},
-        {"TFIDF", TextScorer::tfidf},
-        {"TFIDF.DOCNORM", TextScorer::tfidf_docnorm},
-        {"DISMAX", TextScorer::dismax},
-        {"DOCSCORE", TextScorer::docscore}};
+        {"BM25STD", TextScorer::bm25std}, {"BM25", TextScorer::bm25},
+        {"TFIDF", TextScorer::tfidf},     {"TFIDF.DOCNORM", TextScorer::tfidf_docnorm},
+        {"DISMAX", TextScorer::dismax},   {"DOCSCORE", TextScorer::docscore}};
     const std::string_view word = words.take();
     for (const auto& [name, scorer] : kScorers)
         if (word_is(word, name)) return scorer;

@@ -20,7 +20,7 @@ inline constexpr uint64_t kMaxQueryParameters = 65'536;
 /// A longer TIMEOUT is cut to this, about 24 days, so that a deadline never overflows.
 inline constexpr uint64_t kMaxQueryTimeoutMs = INT32_MAX;
 
-enum class TextScorer : uint8_t { bm25std, tfidf, tfidf_docnorm, dismax, docscore };
+enum class TextScorer : uint8_t { bm25std, bm25, tfidf, tfidf_docnorm, dismax, docscore };
 
 struct QueryOptions {
     /// The views are of the command's words.

@@ -62,9 +62,10 @@ class QueryParser {
         : reader_(definition, text, options), ranks_(reader_.is_dialect_1() ? kDialect1 : kDialect2) {}
 
     Result<ParsedQuery> parse() {
+        whole_scope_ = whole_scope();
         ParsedQuery query;
         if (reader_.peek().kind != QueryToken::Kind::end)
-            query.filter = take_group(whole_scope()).value_or(QueryNode());
+            query.filter = take_group(whole_scope_).value_or(QueryNode());
         if (reader_.peek().kind == QueryToken::Kind::arrow) query.nearest = take_nearest();
         reader_.expect(QueryToken::Kind::end);
         check_distance_names(reader_, query);
@@ -90,7 +91,8 @@ class QueryParser {
 
     /// The whole filter, or what stands in parentheses.
     Clause take_group(const Scope& scope) {
-        if (reader_.accept('*')) return reader_.make_node(QueryNode::Kind::everything);
+        const bool is_behind_field = &scope != &whole_scope_;
+        if (!is_behind_field && reader_.accept('*')) return reader_.make_node(QueryNode::Kind::everything);
         return take_expression(scope, 0);
     }
 
@@ -175,13 +177,11 @@ class QueryParser {
     Clause take_field_clause(const Scope& scope) {
         const QueryToken name = reader_.take();
         if (reader_.peek().kind == QueryToken::Kind::comparison) return take_comparison_clause(reader_, name);
-        const QueryToken opening = reader_.peek_second();
-        if (!opening.is('{') && !opening.is('['))
-            return take_expression(take_scope(scope, name), ranks_.field);
-
-        reader_.expect(':');
-        reader_.take();
-        if (opening.is('{')) return take_tag_clause(reader_, name);
+        if (!reader_.accept(':')) return take_expression(take_scope(scope, name), ranks_.field);
+        if (reader_.accept('{')) return take_tag_clause(reader_, name);
+        if (reader_.peek_second().is('{') && reader_.accept('('))
+            return take_tag_groups_clause(reader_, name);
+        if (!reader_.accept('[')) return take_expression(narrowed(scope, {name}), ranks_.field);
         if (reader_.accept_word("VECTOR_RANGE")) return take_vector_range_clause(reader_, name);
         return take_range_clause(reader_, name);
     }
@@ -196,7 +196,10 @@ class QueryParser {
                 names.push_back(reader_.expect(QueryToken::Kind::word));
         }
         reader_.expect(':');
+        return narrowed(outer, names);
+    }
 
+    Scope narrowed(const Scope& outer, const std::vector<QueryToken>& names) {
         Scope scope;
         for (const QueryToken& name : names) {
             const FieldSpec* const field = reader_.searchable_field(name, FieldType::text);
@@ -273,6 +276,7 @@ class QueryParser {
 
     QueryReader reader_;
     const Ranks& ranks_;
+    Scope whole_scope_;
     size_t depth_ = 0;
 };
 
