@@ -155,8 +155,7 @@ class Search final : GraphWalk::Guide {
             added_.clear();
             return false;
         }
-        for (const auto state :
-             {VectorNodeState::apart, VectorNodeState::waiting, VectorNodeState::linking}) {
+        for (const auto state : {VectorNodeState::apart, VectorNodeState::waiting}) {
             const auto& list = source_.nodes.list(state);
             for (uint32_t at = 0; at < list.size() && status_; ++at) add_documents(list[at]);
         }

@@ -31,10 +31,12 @@ class ChunkedRows {
                chunks_.capacity() * sizeof(Chunk);
     }
 
-    T* row(uint32_t index) { return chunks_[index >> shift_].get() + offset(index); }
-    const T* row(uint32_t index) const { return chunks_[index >> shift_].get() + offset(index); }
-    T& operator[](uint32_t index) { return *row(index); }
-    const T& operator[](uint32_t index) const { return *row(index); }
+    [[gnu::always_inline]] T* row(uint32_t index) { return chunks_[index >> shift_].get() + offset(index); }
+    [[gnu::always_inline]] const T* row(uint32_t index) const {
+        return chunks_[index >> shift_].get() + offset(index);
+    }
+    [[gnu::always_inline]] T& operator[](uint32_t index) { return *row(index); }
+    [[gnu::always_inline]] const T& operator[](uint32_t index) const { return *row(index); }
 
     /// Adds a row full of `value`, and returns its index. Other rows may move.
     uint32_t push_back(T value) {
@@ -56,7 +58,9 @@ class ChunkedRows {
     };
     using Chunk = std::unique_ptr<T, Free>;
 
-    size_t offset(uint32_t index) const { return (index & ((1U << shift_) - 1)) * width_; }
+    [[gnu::always_inline]] size_t offset(uint32_t index) const {
+        return (index & ((1U << shift_) - 1)) * width_;
+    }
 
     [[gnu::noinline]] void grow() {
         const bool is_first = chunk_rows_ < size_t{1} << shift_;

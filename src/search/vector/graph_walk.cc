@@ -1,8 +1,27 @@
 #include "search/vector/graph_walk.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace torc {
+namespace {
+namespace graph_walk_cc {
+
+/// Does the work of std::pop_heap and std::push_heap at once, with fewer branches that are hard to guess.
+template <class Less>
+void replace_top(std::span<NearNode> heap, NearNode added, Less less) {
+    size_t at = 0;
+    for (size_t child = 1; child < heap.size(); child = 2 * at + 1) {
+        child += static_cast<size_t>(less(heap[child], heap[std::min(child + 1, heap.size() - 1)]));
+        if (!less(added, heap[child])) break;
+        heap[at] = heap[child];
+        at = child;
+    }
+    heap[at] = added;
+}
+
+}  // namespace graph_walk_cc
+}  // namespace
 
 void GraphWalk::forget_visits() {
     const size_t limit = graph_.nodes().limit();
@@ -51,15 +70,11 @@ std::span<const NearNode> GraphWalk::search(const CodeView& target, NearNode sta
     open_.clear();
     found_.clear();
     const auto meet = [&](const NearNode& near) {
-        if (found_.size() == ef && !(near < found_.front())) return;
         __builtin_prefetch(graph_.slots(near.node, 0).data());
         open_.push_back(near);
         std::push_heap(open_.begin(), open_.end(), kFarther);
         if (!guide.wants(near.node)) return;
-        if (found_.size() == ef) {
-            std::pop_heap(found_.begin(), found_.end());
-            found_.pop_back();
-        }
+        if (found_.size() == ef) return graph_walk_cc::replace_top(found_, near, std::less<>());
         found_.push_back(near);
         std::push_heap(found_.begin(), found_.end());
     };
@@ -67,10 +82,11 @@ std::span<const NearNode> GraphWalk::search(const CodeView& target, NearNode sta
     meet(start);
     while (!open_.empty() && (found_.size() < ef || !(found_.front() < open_.front()))) {
         const uint32_t node = open_.front().node;
-        std::pop_heap(open_.begin(), open_.end(), kFarther);
+        graph_walk_cc::replace_top(open_, open_.back(), kFarther);
         open_.pop_back();
         const auto fresh = expand(target, node, level);
-        for (const NearNode& near : fresh) meet(near);
+        for (const NearNode& near : fresh)
+            if (found_.size() < ef || near < found_.front()) meet(near);
         if (!guide.may_go_on(fresh.size())) return {};
     }
     std::sort(found_.begin(), found_.end());

@@ -22,14 +22,12 @@ double square_sum(std::span<const double> values) {
 }
 
 double largest_size(std::span<const double> values) {
-    double lanes[4] = {};
-    size_t at = 0;
-    for (; at + 4 <= values.size(); at += 4) {
-#pragma GCC unroll 4
-        for (size_t lane = 0; lane < 4; ++lane)
+    double lanes[8] = {};
+    for (size_t at = 0; at < values.size(); at += 8) {
+#pragma GCC unroll 8
+        for (size_t lane = 0; lane < 8; ++lane)
             lanes[lane] = std::max(lanes[lane], std::abs(values[at + lane]));
     }
-    for (; at < values.size(); ++at) lanes[0] = std::max(lanes[0], std::abs(values[at]));
     return std::ranges::max(lanes);
 }
 
@@ -38,22 +36,25 @@ float length_rounded_up(std::span<const double> values) {
     return length == 0 ? 0 : std::nextafter(static_cast<float>(length), kInfinite);
 }
 
-// These two leave what they have rounded off in `values`.
+// These two leave what they have rounded off in `values`, which is padded like the code.
 
 CodeHead round_to_bytes(std::span<double> values, char* elements) {
     auto scale = static_cast<float>(largest_size(values) / 127);
     if (scale < FLT_MIN) scale = 0;  // a subnormal scale is too coarse to keep the elements in range
     const double inverse = scale == 0 ? 0 : 1.0 / scale;
     constexpr double kRounder = 0x1.8p52;  // a sum with it has no bits left for a fraction
-    int64_t square = 0;
-    for (size_t i = 0; i < values.size(); ++i) {
-        const double rounded = values[i] * inverse + kRounder - kRounder;
-        const auto element = static_cast<int32_t>(rounded);
-        values[i] -= rounded * scale;
-        elements[i] = static_cast<char>(element);
-        square += element * element;
+    for (size_t at = 0; at < values.size(); at += kDotStepBytes) {
+        // The compiler uses vector instructions for a local array of a fixed size.
+        char step[kDotStepBytes];
+        for (size_t i = 0; i < kDotStepBytes; ++i) {
+            const double rounded = values[at + i] * inverse + kRounder - kRounder;
+            values[at + i] -= rounded * scale;
+            step[i] = static_cast<char>(static_cast<int32_t>(rounded));
+        }
+        std::memcpy(elements + at, step, sizeof step);
     }
-    return {double{scale} * scale * static_cast<double>(square), scale, length_rounded_up(values)};
+    const double square = byte_dot_loop()(elements, elements, values.size());
+    return {double{scale} * scale * square, scale, length_rounded_up(values)};
 }
 
 CodeHead round_to_floats(std::span<double> values, char* elements) {
@@ -77,7 +78,8 @@ CodeHead round_vector(std::span<double> values, VectorMetric metric, bool has_by
         if (square == 0) return {.square = 1};
         if (square < 1e-280 || square > 1e280) return kOutOfRange;
         const double inverse = 1 / std::sqrt(square);
-        for (double& value : values) value *= inverse;
+        for (size_t at = 0; at < values.size(); at += 8)
+            for (size_t lane = 0; lane < 8; ++lane) values[at + lane] *= inverse;
     } else if (square > double{FLT_MAX} * FLT_MAX) {
         return kOutOfRange;
     }
@@ -96,7 +98,7 @@ VectorCoder::VectorCoder(const VectorSpec& spec)
 }
 
 std::string VectorCoder::encode(std::string_view blob, std::span<double> values) const {
-    decode_blob(blob, spec_.type, values);
+    decode_blob(blob, spec_.type, values.first(spec_.dimensions));
     std::string code(sizeof(CodeHead) + row_bytes_, '\0');
     const CodeHead head = vector_code_cc::round_vector(values, spec_.metric, has_bytes(), &code[sizeof head]);
     std::memcpy(code.data(), &head, sizeof head);
@@ -104,12 +106,12 @@ std::string VectorCoder::encode(std::string_view blob, std::span<double> values)
 }
 
 std::string VectorCoder::encode(std::string_view blob) const {
-    std::vector<double> values(spec_.dimensions);
+    std::vector<double> values(padded_dimensions());
     return encode(blob, values);
 }
 
 QueryCode VectorCoder::encode_query(std::string_view blob) const {
-    std::vector<double> values(spec_.dimensions);
+    std::vector<double> values(padded_dimensions());
     QueryCode query{.code = encode(blob, values), .remainder = {}};
     const CodeView first = CodeView::of(query.code);
     if (!has_bytes() || !first.head.is_measurable() || first.head.error == 0) return query;

@@ -79,6 +79,7 @@ class VectorCoder {
         return double{a.head.scale} * b.head.scale * dot_loop_(a.elements, b.elements, row_bytes_);
     }
     bool has_bytes() const { return spec_.dimensions >= kMinByteCodeDimensions; }
+    size_t padded_dimensions() const { return has_bytes() ? row_bytes_ : row_bytes_ / sizeof(float); }
     /// Leaves what was rounded off in `values`.
     std::string encode(std::string_view blob, std::span<double> values) const;
     DistanceBounds bounds(const CodeHead& a, const CodeHead& b, double product) const;

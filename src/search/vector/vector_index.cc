@@ -74,6 +74,7 @@ struct VectorIndex::State {
     uint32_t node_for(const PreparedVector& vector);
     void release(uint32_t node);
     bool sweep_step(size_t distances);
+    uint32_t take_waiting();
     size_t link_one();
 
     enum class Phase : uint8_t {
@@ -94,7 +95,9 @@ struct VectorIndex::State {
     Phase phase = Phase::ready;
     uint16_t saves = 0;
 
-    std::mutex sweeper;  // is taken before `mutex`
+    std::mutex sweeper;             // is taken before `mutex`
+    std::mutex linking_mutex;       // is needed only under the shared lock
+    std::vector<uint32_t> linking;  // the waiting nodes whose neighbours some thread is finding
     std::mutex walks_mutex;
     std::vector<std::unique_ptr<GraphWalk>> idle_walks;
 
@@ -111,7 +114,7 @@ void VectorIndex::State::settle() {
     vectors.store(nodes_of_document.pairs(), kRelaxed);
     bytes.store(sizeof(State) + of_nodes + nodes_of_document.bytes(), kRelaxed);
     spare_bytes.store(spare == 0 ? 0 : of_nodes / nodes.limit() * spare, kRelaxed);
-    to_link.store(phase == Phase::loading ? 0 : nodes.count(waiting) + nodes.count(linking), kRelaxed);
+    to_link.store(phase == Phase::loading ? 0 : nodes.count(waiting), kRelaxed);
     to_sweep.store(phase == Phase::loading ? 0 : sweep.backlog(), kRelaxed);
 }
 
@@ -133,7 +136,7 @@ uint32_t VectorIndex::State::node_for(const PreparedVector& vector) {
 void VectorIndex::State::release(uint32_t node) {
     if (nodes[node].state == linked)
         nodes.set_state(node, dead);
-    else if (nodes[node].state != linking)
+    else if (!std::ranges::contains(linking, node))
         nodes.remove(node);
 }
 
@@ -150,29 +153,32 @@ bool VectorIndex::State::sweep_step(size_t distances) {
     return true;
 }
 
+uint32_t VectorIndex::State::take_waiting() {
+    const std::lock_guard lock(linking_mutex);
+    for (uint32_t at = nodes.count(waiting); at-- > 0;) {
+        const uint32_t node = nodes.list(waiting)[at];
+        if (!std::ranges::contains(linking, node)) return linking.emplace_back(node);
+    }
+    return kNoVectorNode;
+}
+
 /// Returns how many distances it took, or 0 if no node can be linked now.
 size_t VectorIndex::State::link_one() {
     if (to_link == 0) return 0;
-    uint32_t node = kNoVectorNode;
-    {
-        const Writing writing(*this);
-        if (phase != Phase::ready || nodes.count(waiting) == 0) return 0;
-        node = nodes.any(waiting);
-        nodes.set_state(node, linking);
-    }
-    GraphInsertion insertion = [&] {
-        const auto reading = read();
-        return GraphInsertion(graph, node, spec.ef_construction, *Walking(*this));
-    }();
+    auto reading = read();
+    const uint32_t node = phase == Phase::ready ? take_waiting() : kNoVectorNode;
+    if (node == kNoVectorNode) return 0;
+    GraphInsertion insertion(graph, node, spec.ef_construction, *Walking(*this));
+    reading.unlock();
+
     const Writing writing(*this);
+    std::erase(linking, node);
     if (!documents_of_node.has(node)) {
         nodes.remove(node);
     } else if (insertion.apply(graph)) {
         nodes.set_state(node, linked);
         nodes[node].saves_before = saves;
         ++graph_changes;
-    } else {
-        nodes.set_state(node, waiting);
     }
     return insertion.distances() + 1;
 }

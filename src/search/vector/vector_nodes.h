@@ -18,7 +18,6 @@ enum class VectorNodeState : uint8_t {
     unused,
     apart,      // is in a field with a graph, but isn't measurable
     waiting,    // for a place in the graph
-    linking,    // a thread is finding its neighbours
     dead,       // is in the graph, and has no document
     doomed,     // was dead or unclaimed, and is being swept out of the graph; it gets no new links
     unclaimed,  // came from a file, and has no code yet

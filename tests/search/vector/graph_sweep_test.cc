@@ -67,7 +67,7 @@ TEST(GraphSweep, TheGraphStaysWholeHoweverStepsInterleave) {
                 nodes.set_code(nodes.add(rng.next(), waiting), CodeView::of(code));
             }
             const uint32_t node = nodes.any(waiting);
-            nodes.set_state(node, linking);
+            nodes.set_state(node, apart);  // so that no other insertion takes it
             insertion.emplace(node, GraphInsertion(graph, node, 4, walk));
         }
         check_graph(graph, sweep.is_relinking());
