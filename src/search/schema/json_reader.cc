@@ -1,9 +1,27 @@
 #include "search/schema/json_reader.h"
 
+#include <algorithm>
+
 #include "base/types.h"
 #include "types/json/json_select.h"
 
 namespace torc {
+
+namespace {
+
+/// Finding the end of a vector token by token would cost as much as reading its numbers. In an array without
+/// strings and inner arrays, the first closing bracket is the end.
+JsonItem take_member_value(JsonItems& items) {
+    const std::string_view rest = items.rest();
+    const size_t end = rest.starts_with('[') ? rest.find(']') : std::string_view::npos;
+    if (end == std::string_view::npos) return items.take();
+    const std::string_view contents = rest.substr(1, end - 1);
+    if (contents.contains('"') || contents.contains('[')) return items.take();
+    items = JsonItems(rest.substr(std::min(end + 2, rest.size())));
+    return rest.substr(0, end + 1);
+}
+
+}  // namespace
 
 SearchJsonReader::SearchJsonReader(std::string_view text, std::string& scratch)
     : text_(text), record_(scratch) {
@@ -43,7 +61,7 @@ std::optional<JsonItem> SearchJsonReader::member_of_root(std::string_view name) 
     for (size_t i = 0; i < known_count_; ++i)
         if (known_[i].name == name) return known_[i].item;
     for (JsonItems rest = unknown_; !rest.empty();) {
-        const Member member{rest.take(), rest.take()};
+        const Member member{rest.take(), take_member_value(rest)};
         if (known_count_ < known_.size()) {
             known_[known_count_++] = member;
             unknown_ = rest;

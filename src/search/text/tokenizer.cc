@@ -31,8 +31,8 @@ ByteClass class_of(char c) {
 std::string_view without_backslashes(std::string_view word, std::string& scratch) {
     scratch.clear();
     for (size_t i = 0; i < word.size(); ++i) {
-        if (word[i] == '\\' && ++i == word.size()) break;
-        scratch.push_back(word[i]);
+        if (word[i] == '\\') ++i;
+        if (i < word.size()) scratch.push_back(word[i]);
     }
     return scratch;
 }

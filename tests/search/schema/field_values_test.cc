@@ -86,7 +86,7 @@ TEST(DocumentValues, ReadsJson) {
 }
 
 TEST(DocumentValues, FindsMembersOfAWideObject) {
-    std::string text = R"({"g":"early")";
+    std::string text = R"({"e":[],"q":["]"],"g":"early")";
     for (int i = 0; i < 200; ++i) text += ",\"m" + std::to_string(i) + "\":0";
     const Document document = json_document(text + R"(,"v":[1,2],"t":"late"})");
     DocumentValues values;
