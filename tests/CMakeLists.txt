@@ -4,7 +4,7 @@ include(GoogleTest)
 include(${CMAKE_SOURCE_DIR}/cmake/seed_ranges.cmake)
 
 # ThreadSanitizer is for the folders whose code several threads share.
-set(tsan_folders base engine keyspace control node server)
+set(tsan_folders base search engine keyspace control node server)
 
 # These parse the bytes of clients, so the default run has their tests under ASan too. They must need few libraries.
 set(always_asan_folders resp types rdb)
@@ -109,7 +109,7 @@ target_include_directories(mutants_test PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(mutants_test PRIVATE TORC_MUTANTS)
 target_link_libraries(mutants_test PRIVATE torc_sim_cluster torc_sim fixed_seed GTest::gmock GTest::gtest_main)
 
-foreach(folder base tls resp client types rdb import export tools verify script engine cluster consensus repl transaction commands stats health http sentinel bus keyspace control node sim server scenarios)
+foreach(folder base tls resp client types rdb search import export tools verify script engine cluster consensus repl transaction commands stats health http sentinel bus keyspace control node sim server scenarios)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cc)
   if(NOT sources)
     continue()

@@ -52,7 +52,7 @@ enum class ValueType : uint8_t {
 
 inline constexpr uint8_t kFirstModuleType = 8, kFirstEscapedType = 10;
 /// Each module type has a bit among the 64 ACL categories.
-inline constexpr uint8_t kMaxTypeNumber = 50;
+inline constexpr uint8_t kMaxTypeNumber = 49;
 /// The type of a value whose escape is malformed.
 inline constexpr auto kNoType = static_cast<ValueType>(255);
 

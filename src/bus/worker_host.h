@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 namespace torc {
 
@@ -18,6 +19,8 @@ class WorkerHost {
     virtual void wake_within(int64_t /*ms*/) {}
     /// Any thread: run this on a thread that may block (the disk pool), soon.
     virtual void run_blocking(std::function<void()> task) = 0;
+    /// Any thread: run this on a search thread, which may block too, and which gives way to the loops.
+    virtual void run_search(std::function<void()> task) { run_blocking(std::move(task)); }
     /// Returns the dialer of data links, which outlives the worker; null without a cluster. Loop thread only.
     virtual BusDialer* bus_dialer() { return nullptr; }
     /// Runs a nested loop iteration during a long script. Returns false if the loop is stopping, so that the

@@ -7,7 +7,7 @@ namespace {
 
 // clang-format off
 constexpr std::string_view kAbsent[] = {
-    "@array", "@cms", "@cuckoo", "@search", "@tdigest", "@timeseries", "@topk",
+    "@array", "@cms", "@cuckoo", "@tdigest", "@timeseries", "@topk",
     "cluster|migration", "cluster|syncslots", "pfdebug", "trimslots",
 };
 constexpr std::string_view kArrayCommands[] = {
@@ -24,8 +24,8 @@ struct AbsentModule {
     std::string_view prefix, feature;
 };
 constexpr AbsentModule kAbsentModules[] = {
-    {"ft.", "search"},         {"_ft.", "search"},       {"ts.", "time series"},
-    {"cf.", "cuckoo filters"}, {"topk.", "top-k lists"}, {"cms.", "count-min sketches"},
+    {"ft.", "this part of search"}, {"_ft.", "this part of search"}, {"ts.", "time series"},
+    {"cf.", "cuckoo filters"},      {"topk.", "top-k lists"},        {"cms.", "count-min sketches"},
     {"tdigest.", "t-digests"},
 };
 

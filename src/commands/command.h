@@ -101,10 +101,16 @@ enum CommandFlag : uint64_t {
     // The steps of cross-shard transactions (keyspace/cells/step_commands.h).
     kTransactionStep = 1ull << 59,   // an internal command that is routed, and counts no fallback replicas
     kReadsQuorumFirst = 1ull << 60,  // even on a coordinator that trusts its copy
+    // Search (commands/search).
+    kSearches = 1ull << 28,            // a query of the index in args[1], which a search thread runs
+    kMayDeleteDocuments = 1ull << 27,  // with DD it runs as MIGRATE does, and deletes keys by ordinary writes
     // MIGRATE (node/local/dispatch/migration.h).
     kMigrates = 1ull << 62,     // the dispatcher hands it to a thread that may wait for another server
     kPassesHolds = 1ull << 63,  // a step of a migration: it doesn't wait for the keys that migrations hold
 };
+
+/// The flags of the commands that may look at keys of any shard.
+inline constexpr uint64_t kWalksShards = kLocksAll | kLocksScan | kLocksRandom | kSearches;
 
 enum CommandCategory : uint64_t {
     kCatKeyspace = 1ull << 0,
@@ -128,7 +134,8 @@ enum CommandCategory : uint64_t {
     kCatConnection = 1ull << 18,
     kCatTransaction = 1ull << 19,
     kCatScripting = 1ull << 20,
-    kCatFirstModule = 1ull << 21,  // this bit and the higher ones: server/built_in_modules.h
+    kCatSearch = 1ull << 21,
+    kCatFirstModule = 1ull << 22,  // this bit and the higher ones: server/built_in_modules.h
 };
 /// The categories of most commands for operators.
 inline constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
@@ -183,6 +190,8 @@ enum class Spread : uint8_t {
     watch,        // where the transaction will run, which keeps the watch (WATCH)
     wait,         // on each node that has coordinated this client's writes (WAIT)
     named_node,   // on the node in args[1] (TORC.ON)
+    index_change,  // on the one node that changes the definitions of search indexes
+    index_cursor,  // on the node that has the cursor in args[3] (FT.CURSOR)
 };
 
 /// How the replies of its parts become one.
@@ -341,7 +350,11 @@ constexpr bool runs_queue(const CommandSpec& spec) {
 
 /// It's about keys that it doesn't name, of any slots.
 constexpr bool spans_keyspace(const CommandSpec& spec) {
-    return (spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0 || spec.spread == Spread::to_nodes;
+    return (spec.flags & kWalksShards) != 0 || spec.spread == Spread::to_nodes;
+}
+
+constexpr bool searches(const CommandSpec& spec) {
+    return (spec.flags & kSearches) != 0;
 }
 
 /// True for a node's own commands, such as merges and expiry. A transaction's steps are internal too, but

@@ -28,6 +28,7 @@ class LatencyView;
 class LoadHistoryView;
 class Persistence;
 class Scripts;
+class SearchAccess;
 class SlowLogView;
 class Tracking;
 class Transactions;
@@ -66,6 +67,7 @@ class NodeView {
     virtual ClusterView* cluster() = 0;  // commands/cluster_view.h; null: a node on its own
     virtual Followers* followers() { return nullptr; }  // commands/followers.h; null: nobody can follow
     virtual BackupAccess* backup_access() { return nullptr; }  // commands/backup_access.h; null: none
+    virtual SearchAccess* search() { return nullptr; }  // commands/search/search_access.h; null: none
     virtual UsageView* usage() { return nullptr; }  // commands/usage_view.h; null: nothing is measured
 
     virtual NodeFacts facts() const = 0;

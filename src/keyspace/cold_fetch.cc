@@ -66,7 +66,7 @@ void ColdFetch::start(Store& store, WorkerHost& host, std::function<void()> done
     wanted_keys_.clear();
     wanted_names_.clear();
     job_ = job;
-    host.run_blocking([job, &store, done = std::move(done)] {
+    auto work = [job, &store, done = std::move(done)] {
         const uint64_t seed = store.hash_seed();
         for (Key& key : job->keys)
             key.result = store.read(key.db, make_key_ref(key.name, key.slot, seed), key.address);
@@ -79,7 +79,8 @@ void ColdFetch::start(Store& store, WorkerHost& host, std::function<void()> done
         if (job->task_result && job->task) job->task_result = job->task();
         job->finished.store(true, std::memory_order_release);
         done();
-    });
+    };
+    search != nullptr ? host.run_search(std::move(work)) : host.run_blocking(std::move(work));
 }
 
 std::vector<ColdFetch::Key> ColdFetch::take_keys() {
@@ -119,6 +120,7 @@ void ColdFetch::clear() {
     wanted_listing_ = nullptr;
     names_.clear();
     steps = nullptr;
+    search = nullptr;
     task_result_.reset();
     absent_.clear();
     has_begun_ = false;

@@ -61,6 +61,7 @@ class ColdFetch {
     /// The result of the command's last task, or the error of a failed read of names; else nothing.
     const std::optional<Result<void>>& task_result() const { return task_result_; }
     std::shared_ptr<StepsAhead> steps;  // of the command's SCAN
+    std::shared_ptr<SearchRun> search;  // of the command's query; its task then runs on a search thread
 
     /// The table that `key.address` names doesn't hold the key, although its filter says that it may.
     void note_absent(const Key& key) { absent_[{key.db, key.name}] = key.address; }

@@ -142,6 +142,7 @@ bool StoreKeyspace::put_head(const KeyRef& key, Record& old, ValueType type, std
         (type == ValueType::hash && has_expiring_fields(bytes)))
         return false;
     run_.store.note_change(&old, run_.now_ms);
+    run_.store.tell_watcher(physical_, key);
     if (before == bytes) return true;  // the pages' changes give the command its place in the log
     std::memmove(old.mutable_value(), bytes.data(), bytes.size());
     run_.store.touch_value(run_.batch, physical_, key, &old, bytes.size());

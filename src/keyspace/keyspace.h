@@ -30,6 +30,7 @@
 namespace torc {
 
 class CellStore;
+struct SearchRun;
 struct Topology;
 
 /// Counters of one worker; summed over the workers for INFO. Written by the worker only.
@@ -97,6 +98,7 @@ struct RunningCommand {
         std::shared_ptr<StepsAhead> steps;        // read for this command; may be null
         DiskTask task;                            // must be done before the command can run
         std::optional<Result<void>> task_result;  // of the task of its last run
+        std::shared_ptr<SearchRun> search;        // the query that this task runs, on a search thread
         std::vector<LogAddress> wanted;           // names to be read before the command can run
         bool lock_missed = false;                 // a walker's shard was locked by another: locks.blocked_by()
         /// Inside EXEC nothing can be run again, so names on disk are read at once, under the locks.

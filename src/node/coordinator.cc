@@ -12,6 +12,7 @@
 #include "node/linearizable/origin/linearizable_layer.h"
 #include "node/linearizable/state_transfer/state_transfers.h"
 #include "node/peers/ring_adoption.h"
+#include "node/search/search_router.h"
 #include "node/transactions/transaction_layer.h"
 
 namespace torc {
@@ -39,7 +40,8 @@ Coordinator::Coordinator(WorkerCore& worker)
       linearizable_(std::make_unique<LinearizableLayer>(LinearizableLayer::Parts{
           worker, peers_, groups_, rules_, packer_, forwarder_, leaderless_, make_executor_})),
       transactions_(std::make_unique<TransactionLayer>(worker, peers_, rules_, forwarder_, leaderless_)),
-      router_(peers_, rules_, leaderless_, linearizable_->router(), transactions_->router()),
+      search_(std::make_unique<SearchRouter>(worker.node, peers_, forwarder_, leaderless_.keys(), groups_)),
+      router_(peers_, rules_, leaderless_, linearizable_->router(), transactions_->router(), *search_),
       server_(peers_, sync_.exchanges(), make_executor_, worker.node.renamed) {
     cells_.page_later = [this](std::string_view key) { page_whole_in_background(peers_, key); };
     cells_.on_use = [this](const KeyRef& key) { peers_.uses.on_use(key); };
@@ -116,6 +118,7 @@ void Coordinator::end_turn() {
 void Coordinator::send_frames() {
     batches_.send();
     peers_.metadata.before_frames();
+    search_->exchange().end_turn();
     peers_.events.before_frames();
     peers_.invalidations.before_frames();
     peers_.subscribers.before_frames();
@@ -142,6 +145,7 @@ void Coordinator::on_timer() {
     peers_.hedging.on_tick(peers_.clock.now_ms());
     if (worker_.index == 0) {
         peers_.metadata.on_timer();
+        search_->exchange().on_timer();
         peers_.events.on_timer();
         peers_.invalidations.on_timer(peers_.local.wall_ms());
     }
@@ -178,6 +182,8 @@ void Coordinator::ran(ClientCore& client, const Prepared& command, Args args, si
     const bool is_held = peers_.subscribers.holds_reply(client);
     replicator_.ran(client, command, args, {mark, lsn, own});
     if (client.cluster.entry.is_set()) linearizable_->ran(client, mark);
+    if (__builtin_expect(client.cluster.command.search != nullptr, 0))
+        search_->ran(client, *command.spec, mark);
     if (is_held) SubscriberSync::queue_held_reply(client, mark);
 }
 

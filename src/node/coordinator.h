@@ -35,6 +35,7 @@
 namespace torc {
 
 class LinearizableLayer;
+class SearchRouter;
 class TransactionLayer;
 
 class Coordinator final : public ClusterHooks, public BusUser {
@@ -164,6 +165,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     LeaderlessRouters leaderless_;
     const std::unique_ptr<LinearizableLayer> linearizable_;
     const std::unique_ptr<TransactionLayer> transactions_;
+    const std::unique_ptr<SearchRouter> search_;
     Router router_;
     ReplicaServer server_;
     std::vector<ArrivedMessage> arrived_;  // scratch: the next messages of the frame

@@ -265,6 +265,7 @@ bool Node::warm_step() {
 Result<void> Node::shutdown() {
     if (core_->shared_users) core_->shared_users->store_last_changes();
     if (core_->shared_functions) core_->shared_functions->store_last_changes();
+    if (parts_->search) parts_->search->shut_down();
     if (core_->store == nullptr || loading() || core_->leaves_unsaved.load()) return {};
     parts_->faces.backups().save_rdb_at_exit();
     if (core_->store->log_enabled()) core_->store->checkpoint();  // spares the next start the deltas
@@ -272,6 +273,10 @@ Result<void> Node::shutdown() {
     if (auto closed = core_->store->log().close(); !closed && core_->store->log_enabled()) return closed;
     return parts_->promise_file != nullptr && has_kept_all() ? parts_->promise_file->note_clean_stop()
                                                              : Result<void>();
+}
+
+void Node::stop_searching() {
+    if (parts_->search) parts_->search->stop();
 }
 
 bool Node::has_kept_all() const {
@@ -373,7 +378,11 @@ Result<void> Node::open() {
     if (auto users = open_users(core_->users, core_->config); !users) return users;
     warn_if_requirepass_is_replaced(core_->users, core_->config);
     if (auto functions = parts_->faces.functions().open(); !functions) return functions;
-    return open_cluster();
+    if (auto opened = open_cluster(); !opened) return opened;
+    parts_->search = std::make_unique<SearchService>(*core_);
+    core_->search = parts_->search.get();
+    core_->indexer = &parts_->search->indexer();
+    return parts_->search->open();
 }
 
 Result<void> Node::open_store() {
@@ -482,6 +491,7 @@ Result<void> Node::load() {
     }
     parts_->faces.backup_access()->start(report->unreadable_ranges != 0);
     log_notice("{} keys found in {}", core_->loaded_keys.load(), core_->config.text("dir"));
+    parts_->search->load();
     core_->loading.store(false, std::memory_order_release);
     if (auto applied = apply_log_setting(); !applied) return applied;  // CONFIG SET while it was loading
     if (core_->control != nullptr) core_->control->set_ready();

@@ -78,6 +78,8 @@ class Node {
     /// wait for the disk or the handover to other nodes any longer.
     void shut_down_by_signal(std::string_view directive);
 
+    /// Makes the tasks of search threads end soon. No worker runs any more.
+    void stop_searching();
     /// Clean end: everything written, synced and sealed. No worker runs any more.
     Result<void> shutdown();
     /// After it: the next start finds all that there was.

@@ -17,6 +17,7 @@
 #include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
+#include "node/local/search/search_service.h"
 #include "node/store_maintenance.h"
 
 namespace torc {
@@ -102,6 +103,10 @@ Following& NodeFaces::following() {
 LoadHistoryView& NodeFaces::load_history() {
     return node_.load_history;
 }
+SearchAccess* NodeFaces::search() {
+    return node_.search;
+}
+
 Followers* NodeFaces::followers() {
     return &node_.followers;
 }

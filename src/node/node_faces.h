@@ -42,6 +42,7 @@ class NodeFaces final : public NodeView {
     ClusterView* cluster() override;
     Followers* followers() override;
     BackupService* backup_access() override { return &backup_service_; }
+    SearchAccess* search() override;
     UsageStats* usage() override { return &usage_; }
 
     NodeFacts facts() const override;

@@ -15,6 +15,7 @@
 #include "node/linearizable/groups/promise_file.h"
 #include "node/local/core/node_core.h"
 #include "node/local/scripting/shared_functions.h"
+#include "node/local/search/search_service.h"
 #include "node/node_faces.h"
 #include "node/store_maintenance.h"
 
@@ -34,6 +35,8 @@ struct NodeParts {
     ResidentLimit resident_limit;
     NodeFaces faces;
     std::atomic<bool> must_import{false};  // from Node::open() until Node::end_import()
+
+    std::unique_ptr<SearchService> search;  // made by Node::open()
 
     // ---- made by Node::open(); null without a cluster
     std::unique_ptr<SharedFunctions> shared_functions;

@@ -5,6 +5,7 @@
 #include "keyspace/key_refused.h"
 #include "node/linearizable/origin/level_router.h"
 #include "node/routing/walk_admission.h"
+#include "node/search/search_router.h"
 #include "node/transactions/cross_shard_router.h"
 
 namespace torc {
@@ -20,12 +21,13 @@ bool only_reports_error(const RouteInput& in) {
 }  // namespace
 
 Router::Router(PeerLayer& peers, const CommandRules& rules, LeaderlessRouters& leaderless,
-               LevelRouter& levels, CrossShardRouter& cross_shard)
+               LevelRouter& levels, CrossShardRouter& cross_shard, SearchRouter& search)
     : peers_(peers),
       rules_(rules),
       leaderless_(leaderless),
       levels_(levels),
       cross_shard_(cross_shard),
+      search_(search),
       admission_(peers, rules, [&levels](ShardId shard) { return levels.path_of(shard); }) {}
 
 Routed Router::route(const RouteInput& in) {
@@ -63,8 +65,11 @@ Routed Router::route_internal(const RouteInput& in) {
 
 Routed Router::choose_and_take(const RouteInput& in, bool has_levels) {
     const CommandSpec& spec = in.spec();
-    if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kCountsKeys | kRunsQueue)) != 0)
+    if ((spec.categories & kCatSearch) != 0) return search_.route(in);
+    if ((spec.flags & (kWalksShards | kCountsKeys | kRunsQueue)) != 0)
         if (const Routed routed = admit_walks(peers_, in); routed != Routed::here) return routed;
+    if (flushes_keys(spec) && in.is_from_client())
+        if (const Routed routed = search_.drop_before_flush(in); routed != Routed::here) return routed;
 
     const RingFacts ring = ring_facts();
     CommandFacts command;
@@ -75,6 +80,8 @@ Routed Router::choose_and_take(const RouteInput& in, bool has_levels) {
 
     const Route route = choose_route(ring, spec, command);
     if (runs_queue(spec) && leaderless_.transactions().refuses(in, route)) return Routed::refused;
+    if (route == Route::transaction && holds_for_any(in.client, spec, searches))
+        return in.refuse(kQueryAcrossShards);
     if (route != Route::transaction && route != Route::watch_versions) cross_shard_.count_command(in);
     return take(route, in, command);
 }

@@ -13,11 +13,12 @@ namespace torc {
 
 class CrossShardRouter;
 class LevelRouter;
+class SearchRouter;
 
 class Router {
   public:
     Router(PeerLayer& peers, const CommandRules& rules, LeaderlessRouters& leaderless, LevelRouter& levels,
-           CrossShardRouter& cross_shard);
+           CrossShardRouter& cross_shard, SearchRouter& search);
 
     Routed route(const RouteInput& in);
 
@@ -32,6 +33,7 @@ class Router {
     LeaderlessRouters& leaderless_;
     LevelRouter& levels_;
     CrossShardRouter& cross_shard_;
+    SearchRouter& search_;
     Admission admission_;
 };
 

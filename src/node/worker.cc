@@ -17,6 +17,7 @@
 #include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/serve_waits.h"
 #include "node/local/psync/snapshots.h"
+#include "node/local/search/search_service.h"
 #include "node/node.h"
 #include "script/interpreter.h"
 #include "stats/usage_stats.h"
@@ -327,6 +328,7 @@ void Worker::begin_turn() {
     impl_->begin_turn();
 }
 void Worker::end_turn() {
+    impl_->node.search->end_turn(*impl_);
     impl_->end_turn();
 }
 void Worker::note_turn(uint64_t duration_ns) {
@@ -336,6 +338,7 @@ void Worker::note_turn(uint64_t duration_ns) {
 void Worker::on_timer() {
     impl_->on_timer();
     impl_->fields.on_timer();
+    impl_->node.search->on_timer(*impl_);
 }
 void Worker::going_idle() {
     impl_->node.store->offline(impl_->index);

@@ -15,6 +15,7 @@
 #include "base/io/disk.h"
 #include "base/io/file_cache.h"
 #include "base/io/log.h"
+#include "base/io/thread_scheduling.h"
 #include "base/random/secure_random.h"
 #include "base/text/split.h"
 #include "base/time.h"
@@ -48,6 +49,10 @@ namespace {
 /// Cold reads that may be under way at once.
 unsigned disk_threads_for(int64_t io_threads) {
     return static_cast<unsigned>(std::clamp<int64_t>(4 * io_threads, 8, 128));
+}
+/// A few slow queries must leave a thread for the quick ones.
+unsigned search_threads_for(int64_t io_threads) {
+    return static_cast<unsigned>(std::clamp<int64_t>(2 * io_threads, 4, 64));
 }
 constexpr std::chrono::milliseconds kDoorsWait{20};
 /// For the main thread to move them. It only accepts connections, unless the server is ending.
@@ -167,6 +172,8 @@ Result<void> Server::open() {
     }
     pid_file_ = std::make_unique<PidFile>(file_to_create(config_, "pidfile"));
     disk_pool_ = std::make_unique<DiskPool>(disk_threads_for(config_.live.io_threads.load()));
+    search_pool_ = std::make_unique<DiskPool>(search_threads_for(config_.live.io_threads.load()), "torc-search",
+                                              [] { schedule_behind_clients(); });
     if (auto opened = open_bus(); !opened) return opened;
     if (auto opened = open_http(); !opened) return opened;
     return watch_directives();
@@ -356,6 +363,7 @@ int Server::run() {
     const auto loops = static_cast<unsigned>(config_.live.io_threads.load());
     for (unsigned i = 0; i < loops; ++i) {
         loops_.push_back(std::make_unique<EventLoop>(*node_, *disk_pool_, i, loops, node_->bus_control(), bus_tls()));
+        loops_.back()->search_on(*search_pool_);
     }
     const auto source_tls = [this] {
         return config_.text("tls-replication") == "yes" ? tls_contexts_.for_connecting() : nullptr;
@@ -500,6 +508,8 @@ int Server::stop() {
     if (follower_) follower_->stop();
     for (const auto& loop : loops_) loop->stop();
     for (std::thread& thread : threads_) thread.join();
+    node_->stop_searching();
+    search_pool_->stop();
     disk_pool_->stop();
     background_->stop();
     for (const auto& loop : loops_) loop->close_sessions();

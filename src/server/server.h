@@ -91,7 +91,7 @@ class Server {
     LoopTimer doors_timer_, ready_timer_;
     bool doors_open_ = false, is_loaded_ = false;
     std::unique_ptr<Node> node_;
-    std::unique_ptr<DiskPool> disk_pool_;
+    std::unique_ptr<DiskPool> disk_pool_, search_pool_;
     std::unique_ptr<BusAdmission> bus_admission_;  // null without a cluster
     std::unique_ptr<ControlLoop> control_loop_;  // null without a cluster
     std::unique_ptr<HttpLoop> http_loop_;        // null without http-port

@@ -69,6 +69,7 @@ enum : uint16_t {
     kEventChoices = 11,       // events: the count of choices
     kProvisional = 11,        // provisional rings
     kStepOptions = 11,        // steps with options, reserved dots, shipped commands or parts of values
+    kSearch = 11,             // definitions of search indexes, and the parts of queries
     kBulkRepair = 11,         // exchanges with sizes, streams and keys outside tables, or for a handoff
 };
 }  // namespace bus_since

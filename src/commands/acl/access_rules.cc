@@ -255,6 +255,14 @@ bool AccessSelector::allows_key(std::string_view key, uint32_t flags) const {
            });
 }
 
+bool AccessSelector::allows_prefix(std::string_view prefix, uint32_t flags) const {
+    return all_keys_ || std::ranges::any_of(keys_, [&](const KeyPattern& pattern) {
+               return (pattern.read || (flags & kKeyAccess) == 0) &&
+                      (pattern.write || (flags & kKeyDelete) == 0) && pattern.prefix != KeyPattern::kGlob &&
+                      prefix.starts_with(std::string_view(pattern.pattern).substr(0, pattern.prefix));
+           });
+}
+
 bool AccessSelector::allows_channel(std::string_view channel, bool is_pattern) const {
     // A subscription by pattern needs permission for exactly that pattern.
     return all_channels_ || std::ranges::any_of(channels_, [&](const std::string& pattern) {
@@ -425,6 +433,15 @@ bool AccessRules::allows(const CommandSpec& spec, Args args) const {
 bool AccessRules::may_read(std::string_view key) const {
     return std::ranges::any_of(
         selectors_, [&](const AccessSelector& selector) { return selector.allows_key(key, kKeyAccess); });
+}
+
+bool AccessRules::allows_prefixes(const CommandSpec& spec, Args args, std::span<const std::string> prefixes,
+                                  uint32_t flags) const {
+    return std::ranges::any_of(selectors_, [&](const AccessSelector& selector) {
+        return selector.check(spec, spec.name, args).reason == Denial::Reason::none &&
+               std::ranges::all_of(
+                   prefixes, [&](std::string_view prefix) { return selector.allows_prefix(prefix, flags); });
+    });
 }
 
 Denial AccessRules::check(const CommandSpec& spec, std::string_view full_name, Args args) const {

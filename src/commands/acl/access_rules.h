@@ -43,6 +43,8 @@ class AccessSelector {
     Refusal check(const CommandSpec& spec, std::string_view full_name, Args args) const;
     /// `flags`: KeySpecFlag.
     bool allows_key(std::string_view key, uint32_t flags) const;
+    /// True if one pattern allows every key that begins with the prefix.
+    bool allows_prefix(std::string_view prefix, uint32_t flags) const;
     bool allows_channel(std::string_view channel, bool is_pattern) const;
     bool is_unrestricted() const {
         return all_keys_ && all_channels_ && all_commands_ && command_rules_.empty();
@@ -102,6 +104,9 @@ class AccessRules {
     Denial check(const CommandSpec& spec, std::string_view full_name, Args args) const;
     /// Whether the key patterns of some selector allow reading this key.
     bool may_read(std::string_view key) const;
+    /// Whether one selector allows the command, and all keys that begin with one of the prefixes.
+    bool allows_prefixes(const CommandSpec& spec, Args args, std::span<const std::string> prefixes,
+                         uint32_t flags) const;
     bool is_unrestricted() const { return selectors_[0].is_unrestricted(); }
     /// "on nopass ~* &* +@all"
     std::string describe() const;

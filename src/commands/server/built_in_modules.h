@@ -25,12 +25,16 @@ std::span<const CommandSpec> bloom_chunk_commands();
 std::span<const CommandSpec> json_read_commands();
 std::span<const CommandSpec> json_write_commands();
 std::span<const CommandSpec> json_edit_commands();
+std::span<const CommandSpec> index_definition_commands();
+std::span<const CommandSpec> index_query_commands();
 inline constexpr std::span<const CommandSpec> (*kModuleFamilies[])() = {
-    bloom_commands, bloom_chunk_commands, json_read_commands, json_write_commands, json_edit_commands};
+    bloom_commands,     bloom_chunk_commands,      json_read_commands,  json_write_commands,
+    json_edit_commands, index_definition_commands, index_query_commands};
 
 std::span<const CommandDoc> bloom_docs();
 std::span<const CommandDoc> json_docs();
-inline constexpr DocGroup kModuleDocs[] = {{"bf", bloom_docs}, {"json", json_docs}};
+std::span<const CommandDoc> search_docs();
+inline constexpr DocGroup kModuleDocs[] = {{"bf", bloom_docs}, {"json", json_docs}, {"search", search_docs}};
 
 struct BuiltInModule {
     std::string_view name;
@@ -38,7 +42,8 @@ struct BuiltInModule {
     uint64_t category;  // of its commands; one bit for each of its types
 };
 
-inline constexpr BuiltInModule kBuiltInModules[] = {{"ReJSON", 80800, kCatJson}, {"bf", 80800, kCatBloom}};
+inline constexpr BuiltInModule kBuiltInModules[] = {
+    {"ReJSON", 80800, kCatJson}, {"bf", 80800, kCatBloom}, {"search", 80800, kCatSearch}};
 
 /// 0 for any other name.
 constexpr uint64_t category_of_module(std::string_view name) {

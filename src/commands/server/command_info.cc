@@ -67,6 +67,7 @@ constexpr BitName kCategoryNames[] = {
     {kCatConnection, "connection"},
     {kCatTransaction, "transaction"},
     {kCatScripting, "scripting"},
+    {kCatSearch, "search"},
 };
 
 std::span<const BitName> all_category_names() {

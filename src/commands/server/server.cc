@@ -16,6 +16,7 @@
 #include "commands/following.h"
 #include "commands/large_values.h"
 #include "commands/node_view.h"
+#include "commands/search/search_access.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -45,10 +46,15 @@ bool prepare_flush(Call& call, Keyspace& keys, bool flushes_all) {
     return refuse_with(call, "ERR " + (prepared ? prepared->error().message : "unfinished"));
 }
 
+void drop_indexes(Call& call) {
+    if (SearchAccess* const search = call.node.search()) search->drop_for_flush(call.client);
+}
+
 void flushdb(Call& call) {
     const auto lazy = lazily(call);
     if (!lazy || !prepare_flush(call, call.keys, false)) return;
     call.keys.flush(*lazy);
+    if (call.keys.db() == 0) drop_indexes(call);
     call.reply.ok();
 }
 
@@ -58,6 +64,7 @@ void flushall(Call& call) {
     for (unsigned db = 0; db < call.keys.databases(); ++db)
         if (!prepare_flush(call, call.keys.in_db(db), true)) return;
     for (unsigned db = 0; db < call.keys.databases(); ++db) call.keys.in_db(db).flush(*lazy);
+    drop_indexes(call);
     call.reply.ok();
 }
 

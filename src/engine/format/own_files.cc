@@ -18,7 +18,8 @@ constexpr std::string_view kDraftedNames[] = {
     "cluster-numbering", "cluster-orders",       "cluster-own-keys",
     "cluster-promises",  "cluster-reaping",      "cluster-ring",
     "cluster-source",    "cluster-users",        "IMPORTING",
-    "REPLACING",         "import-left-out",      "cluster-configured-users"};
+    "REPLACING",         "import-left-out",      "cluster-configured-users",
+    "search-indexes"};
 
 bool has_id_between(std::string_view name, std::string_view prefix, std::string_view suffix) {
     if (!name.starts_with(prefix)) return false;

@@ -281,6 +281,7 @@ void RecordStore::supersede(SpaceId db, const KeyRef& name, Record* old, Change 
 
 Record* RecordStore::put(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old, ValueType type,
                          std::string_view value, int64_t expire_at_ms) {
+    tell_watcher(db, key);
     StoreIndex& index = *index_;
     const SlotIndex w = index.where(db, key.slot);
     if (__builtin_expect(old != nullptr && may_own_pages(old->type()), 0)) {
@@ -331,6 +332,7 @@ Record* RecordStore::put(WriteBatch& batch, SpaceId db, const KeyRef& key, Recor
 
 void RecordStore::touch_value(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record,
                               size_t size_before) {
+    tell_watcher(db, key);
     batch.touched_ = true;
     if (record->pending()) return batch.log_at_end(record);
     if (index_->has_tables()) supersede(db, key, record, Change::update);
@@ -374,6 +376,7 @@ Record* RecordStore::set_expiry(WriteBatch& batch, SpaceId db, const KeyRef& key
 }
 
 void RecordStore::erase(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record, Removal why) {
+    tell_watcher(db, key);
     const SlotIndex w = index_->where(db, key.slot);
     batch.touched_ = true;
     if (const auto owner = page_owner(record->type(), record->value()); owner && why != Removal::moved)
@@ -406,6 +409,7 @@ bool RecordStore::erase_from_table(WriteBatch& batch, SpaceId db, const KeyRef& 
 
 bool RecordStore::erase_cold(WriteBatch& batch, SpaceId db, const KeyRef& key, LogAddress address,
                              const StoredRecord& stored, Removal why) {
+    tell_watcher(db, key);
     if (address.is_in_table()) {
         if (!erase_from_table(batch, db, key, address, stored)) return false;
         if (why == Removal::expired) index_->shards[key.shard()].expired.add(1);
@@ -441,6 +445,7 @@ bool RecordStore::flush_tables(DbId db) {
 }
 
 void RecordStore::flush_db(WriteBatch& batch, DbId db, bool lazily) {
+    if (ChangeWatcher* const watcher = watcher_.load(std::memory_order_acquire)) watcher->on_flush(db);
     moved_keys_.remove_database(db);
     const bool is_in_tables = index_->has_tables() && flush_tables(db);
     if (index_->space(db) == nullptr && index_->space(pages_of(db)) == nullptr && !is_in_tables) return;
@@ -575,6 +580,7 @@ Record* RecordStore::put_spliced_cell(WriteBatch& batch, const KeyRef& key, Reco
     TORC_CHECK(old->type() == ValueType::cell && !old->has_expiry());
     if (!index_->admits_key_deltas || splices.empty())
         return put(batch, 0, key, old, ValueType::cell, value, kNoExpiry);
+    tell_watcher(0, key);
     const size_t size_before = old->value_size();
     Record* const record = splice_value(batch, 0, key, old, 0, size_before, value.size());
     std::memcpy(record->mutable_value(), value.data(), value.size());

@@ -21,11 +21,13 @@
 
 #include "base/check.h"
 #include "engine/format/page_delta.h"
+#include "engine/format/space.h"
 #include "engine/index/eviction.h"
 #include "engine/index/record.h"
 #include "engine/index/shard_lock.h"
 #include "engine/log/log_batch.h"
 #include "engine/log/segment_set.h"
+#include "engine/store/change_watcher.h"
 #include "engine/store/moved_keys.h"
 #include "engine/store/store_types.h"
 
@@ -180,6 +182,16 @@ class RecordStore {
     /// Appends the batch. Returns the LSN that a reply has to wait for (0: nothing was logged).
     Lsn commit(WriteBatch& batch);
 
+    /// The watcher learns of the changes under each lock that is taken from now on. It must outlive all
+    /// changes. Null: there is none. Any thread, no lock.
+    void set_change_watcher(ChangeWatcher* watcher) { watcher_.store(watcher, std::memory_order_release); }
+    /// The calls above do this themselves. Call it when only the pages of a key's value have changed.
+    [[gnu::always_inline]] void tell_watcher(SpaceId db, const KeyRef& key) const {
+        ChangeWatcher* const watcher = watcher_.load(std::memory_order_acquire);
+        if (__builtin_expect(watcher != nullptr, 0) && watcher->may_want(key.bytes) && !holds_pages(db))
+            watcher->on_change(static_cast<DbId>(db), key);
+    }
+
     /// For pages that are written before a key names them, under the shard's lock: a restart frees them
     /// unless the mark, their page PageName::kCondemned, has been erased.
     void mark_unnamed_pages(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner);
@@ -260,6 +272,7 @@ class RecordStore {
     void condemn(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner);
 
     const uint64_t hash_seed_;
+    std::atomic<ChangeWatcher*> watcher_{nullptr};
     std::atomic<bool> lfu_{false}, lrm_{false};  // by the policy
     std::atomic<unsigned> lfu_log_factor_{10}, lfu_decay_minutes_{1};
     std::atomic<bool> has_moved_pages_{false};

@@ -13,6 +13,7 @@
 #include "commands/client_state.h"
 #include "commands/hash/field_removal.h"
 #include "commands/node_view.h"
+#include "commands/search/index_changes.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/merge_guard.h"
 #include "keyspace/cells/step_commands.h"
@@ -242,6 +243,7 @@ bool is_replicated(const CommandSpec& spec) {
 }
 
 const CommandSpec* errand_command(std::string_view name) {
+    if (name == kMergeIndexesCommand.name) return &kMergeIndexesCommand;
     return name == kFlushShardCommand.name ? &kFlushShardCommand : find_step_command(name);
 }
 

@@ -20,7 +20,8 @@ constexpr std::string_view kWalkLacksReplicas =
 
 /// The lowest replication factor among the keys that the walk's pattern may match.
 Copies min_copies_of_walk(const KeyPlacement& placement, const CommandSpec& spec, Args args) {
-    std::string_view pattern = spec.spread == Spread::to_nodes && args.size() == 2 ? args[1] : "";
+    std::string_view pattern =
+        spec.spread == Spread::to_nodes && !searches(spec) && args.size() == 2 ? args[1] : "";
     for (size_t i = 2; spec.spread == Spread::by_cursor && i + 1 < args.size(); i += 2)
         if (word_is(args[i], "match")) pattern = args[i + 1];
     const std::string_view literal = pattern.substr(0, pattern.find_first_of("*?[\\"));

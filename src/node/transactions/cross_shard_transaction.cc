@@ -11,6 +11,7 @@
 #include "node/local/core/command_databases.h"
 #include "node/local/dispatch/reserved_keys.h"
 #include "node/local/dispatch/script_retry.h"
+#include "node/local/search/search_service.h"
 #include "node/routing/coordinator_switch.h"
 #include "node/transactions/rule_proposer.h"
 #include "node/transactions/transaction_reply.h"
@@ -31,6 +32,7 @@ constexpr std::string_view kTooManyRounds =
     "not applied";
 
 void mark_flushes(WorkerCore& worker, const Workspace& workspace) {
+    if (std::ranges::contains(workspace.flushed, 0)) worker.node.search->drop_all();
     if (workspace.flushed.size() == workspace.terms().databases)
         return log_flush_mark(worker.run.store, {}, worker.now_ms);
     for (const DbId db : workspace.flushed) log_flush_mark(worker.run.store, {db}, worker.now_ms);

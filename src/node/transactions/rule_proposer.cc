@@ -2,6 +2,7 @@
 
 #include "control/control_plane.h"
 #include "engine/key_cursor.h"
+#include "keyspace/indexing/indexer.h"
 #include "repl/paged/paged_cell.h"
 #include "transaction/key_namespace.h"
 
@@ -79,6 +80,9 @@ void RuleProposer::end_window() {
 void RuleProposer::propose(ColocationEdit edit) {
     const Topology& topology = parts_.peers.plans.topology();
     const int64_t now_ms = parts_.peers.clock.now_ms();
+    // The queries of an index have to wait while its documents move.
+    for (const auto indexes = parts_.worker.node.indexer->current(); const auto& index : indexes->indexes())
+        std::erase_if(edit.added, [&](const ColocationRule& rule) { return index->may_hold(rule.keys); });
     if ((edit.added.empty() && edit.removed.empty()) || now_ms - proposed_ms_ < pause_ms_ ||
         !topology.everybody_is_up(parts_.peers.cluster.self))
         return;

@@ -178,6 +178,10 @@ void EventLoop::run_blocking(std::function<void()> task) {
     disk_pool_.submit(std::move(task));
 }
 
+void EventLoop::run_search(std::function<void()> task) {
+    search_pool_->submit(std::move(task));
+}
+
 BusDialer* EventLoop::bus_dialer() {
     return bus_ ? &bus_->dialer() : nullptr;
 }

@@ -46,6 +46,10 @@ class EventLoop final : public WorkerHost, public BusLoop {
     EventLoop(const EventLoop&) = delete;
     EventLoop& operator=(const EventLoop&) = delete;
 
+    /// Call it before run(). Without it the disk pool runs the search tasks too.
+    void search_on(DiskPool& pool) { search_pool_ = &pool; }
+    void run_search(std::function<void()> task) override;
+
     /// Serves until stop().
     void run();
     void stop();
@@ -107,6 +111,7 @@ class EventLoop final : public WorkerHost, public BusLoop {
 
     Node& node_;
     DiskPool& disk_pool_;
+    DiskPool* search_pool_ = &disk_pool_;
     const unsigned index_;
     const TlsContexts* const bus_tls_;
     asio::io_context context_;

@@ -4,8 +4,12 @@
 
 namespace torc {
 
-DiskPool::DiskPool(unsigned threads, const char* name) {
-    for (unsigned i = 0; i < threads; ++i) threads_.emplace_back([this, name] { work(name); });
+DiskPool::DiskPool(unsigned threads, const char* name, void (*on_start)()) {
+    for (unsigned i = 0; i < threads; ++i)
+        threads_.emplace_back([this, name, on_start] {
+            if (on_start != nullptr) on_start();
+            work(name);
+        });
 }
 
 DiskPool::~DiskPool() {

@@ -2,7 +2,7 @@
 // that no I/O thread ever waits for a device.
 //
 // Bound: a connection waits for its own task, so there are never more tasks than connections. Table merges
-// have a pool of their own (server/merge_pool.h).
+// have a pool of their own (server/merge_pool.h), and so has search.
 #pragma once
 
 #include <condition_variable>
@@ -16,8 +16,8 @@ namespace torc {
 
 class DiskPool {
   public:
-    /// `name` is that of the threads, and must outlive them.
-    explicit DiskPool(unsigned threads, const char* name = "torc-disk");
+    /// `name` is that of the threads, and must outlive them. Each calls `on_start` first, unless that is null.
+    explicit DiskPool(unsigned threads, const char* name = "torc-disk", void (*on_start)() = nullptr);
     /// Runs what is queued, then ends.
     ~DiskPool();
     DiskPool(const DiskPool&) = delete;

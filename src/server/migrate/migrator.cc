@@ -10,9 +10,19 @@
 #include "node/local/dispatch/migration.h"
 #include "server/clients/own_connection.h"
 #include "server/io/thread_name.h"
+#include "server/migrate/index_remover.h"
 #include "server/migrate/key_mover.h"
 
 namespace torc {
+
+static std::string run_search_command(CommandPipe& own, const MigrationJob::Move& move, bool is_resp3) {
+    const CommandPipe::Words words(move.search_words.begin(), move.search_words.end());
+    const auto query = [&](const std::string& /*greeting*/) { return own.ask(words); };
+    const Result<std::string> reply = move.deletes_documents
+                                          ? drop_index_with_documents(own, words[0], words[1])
+                                          : own.ask({"HELLO", is_resp3 ? "3" : "2"}).and_then(query);
+    return reply ? *reply : fmt::format("-IOERR {}\r\n", reply.error().message);
+}
 
 Migrator::Migrator(NodeCore& node, EventLoop& loop, TargetPool::Tls tls)
     : node_(node), loop_(loop), targets_(*node.view, std::move(tls), stop_, node.migrate_sockets) {}
@@ -78,7 +88,8 @@ void Migrator::run(MigrationJob& job) {
         CommandPipe own(std::move(*socket));
         const KeyMover::Source source{own, move.db, job.write_level, node_.cluster != nullptr};
         try {
-            move.reply = KeyMover(move.request, source, targets_).run();
+            move.reply = move.search_words.empty() ? KeyMover(move.request, source, targets_).run()
+                                                   : run_search_command(own, move, job.is_resp3);
         } catch (const std::bad_alloc&) {
             move.reply = "-OOM MIGRATE ran out of memory. Each key is here, on the target, or on both\r\n";
         }

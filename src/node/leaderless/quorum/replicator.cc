@@ -73,7 +73,7 @@ uint64_t hold_reply(ClientCore& client, const Replicator::Reply& reply) {
 /// True if the changes contain all that the command has read. Its reply may otherwise show a write that only
 /// this node has, and perhaps not on disk (invariant 13).
 bool changes_cover_reads(const CommandSpec& spec, const RunningCommand& run) {
-    if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kRunsCommands | kControl)) != 0) return false;
+    if ((spec.flags & (kWalksShards | kRunsCommands | kControl)) != 0) return false;
     return !run.known.empty() && std::ranges::all_of(run.known, [&run](const KeyRef& key) {
         for (std::string_view rest = run.changes; const auto change = next_change(rest);)
             if (change->key == key.bytes) return true;

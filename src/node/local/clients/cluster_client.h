@@ -99,6 +99,7 @@ struct CommandSender {
 class CrossShardCommand;
 class HoldQueue;
 struct LinearizableClient;
+struct RoutedSearch;
 struct WatchedKeys;
 
 /// The first run of a read that runs again because a digest differed.
@@ -188,6 +189,7 @@ struct ClusterClient {
         std::unique_ptr<std::set<std::string>> damaged_keys;
         std::unique_ptr<PauseTimes> pauses;
         std::shared_ptr<CrossShardCommand> transaction;
+        std::shared_ptr<RoutedSearch> search;
     } command;
     void end_command() {
         attempt = {};

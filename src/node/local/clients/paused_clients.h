@@ -32,10 +32,11 @@ enum class PauseReason : uint8_t {
     key_lock,     // a cross-shard transaction has locked a key
     backing,      // too few replicas back this node, or it is fetching from them
     message,      // a change of subscriptions follows the messages that pipelines hold back
+    search,       // other nodes answer a query, or exchange the definitions of indexes
 };
 inline constexpr auto kPauseReasonNames =
     std::to_array<std::string_view>({"handover", "coordinator", "catch_up", "replica", "leader", "ring",
-                                     "disk", "flush", "waiter", "key_lock", "backing", "message"});
+                                     "disk", "flush", "waiter", "key_lock", "backing", "message", "search"});
 
 /// A command's first pause for one reason, by the list's own clock.
 struct PauseTime {

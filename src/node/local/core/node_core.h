@@ -46,9 +46,11 @@ struct WorkerCore;
 class ClusterCore;
 class ControlPlane;
 class DiskHealth;
+class Indexer;
 class NodeView;
 class PromiseFile;
 class ScriptRunner;
+class SearchService;
 class SharedFunctions;
 class SharedUsers;
 class Snapshots;
@@ -147,6 +149,8 @@ struct NodeCore {
     /// Parts of higher layers. Node owns them, and sets these before anything else runs.
     NodeView* view = nullptr;
     ScriptRunner* scripts = nullptr;
+    SearchService* search = nullptr;  // after open(), as is its indexer
+    const Indexer* indexer = nullptr;
     Transactions* transactions = nullptr;
     UsageStats* usage = nullptr;
 

@@ -98,6 +98,7 @@ std::string ReplicatedMap::merge(std::string_view updates) {
         if (reader.u8() != 0) entry.text = reader.string(kMaxEntryTextBytes);
         if (reader.ok() && take(name, std::move(entry))) ++changes_;
     }
+    merged();
     return theirs == digest() ? std::string() : encode(entries_);
 }
 

@@ -76,6 +76,8 @@ class ReplicatedMap {
     virtual void gather() = 0;
     /// Applies a peer's change that has entered the map.
     virtual void adopt(const std::string& name, const Entry& entry) = 0;
+    /// Runs at the end of each merge().
+    virtual void merged() {}
     /// Runs at the end of open(), even if there was no file.
     virtual void read_from_disk() {}
     /// Returns false while the map must not be written.
@@ -87,10 +89,12 @@ class ReplicatedMap {
     const Entries& entries() const { return entries_; }
     uint64_t now_us() const { return static_cast<uint64_t>(clock_.wall_us()); }
 
+    /// Writes the unsaved changes. The caller doesn't hold the mutex.
+    Result<void> write_changes();
+
     mutable std::mutex mutex_;
 
   private:
-    Result<void> write_changes();
     bool take(const std::string& name, Entry entry);
     std::string encode(const Entries& entries) const;
     uint64_t digest() const;

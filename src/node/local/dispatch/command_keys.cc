@@ -33,7 +33,7 @@ bool plan_queue(WorkerCore& worker, const ClientState& client) {
     bool other_dbs = false;
     std::vector<std::string_view> views;
     for (const QueuedCommand& queued : client.queue) {
-        if ((queued.spec->flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0) worker.plan.add_all();
+        if ((queued.spec->flags & kWalksShards) != 0) worker.plan.add_all();
         if ((queued.spec->flags & kRunsCommands) != 0) worker.plan.add_undeclared();
         // SELECT aims the commands after it at another database.
         if ((queued.spec->flags & kOtherDb) != 0) other_dbs = true;

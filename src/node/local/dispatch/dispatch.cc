@@ -16,6 +16,7 @@
 #include "commands/call.h"
 #include "commands/errors.h"
 #include "commands/node_view.h"
+#include "commands/search/index_changes.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/clients/cross_shard_command.h"
@@ -92,18 +93,31 @@ bool log_has_room(const WorkerCore& worker, const ClientCore& client, const Comm
     return false;
 }
 
-/// Holds the command back for CLIENT PAUSE, a migration, the preparations of an EXEC, or a full log.
+/// Only clients wait. Another node's command would run into its timeout.
+[[gnu::cold]] bool waits_for_indexing(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+    if (client.feeder != nullptr || !holds_for_any(client, spec, may_change_data)) return false;
+    const std::shared_ptr<const IndexSet> indexes = worker.node.indexer->current();
+    const auto is_covered = [&](std::string_view key) { return indexes->covers(key); };
+    if (runs_queue(spec)) return std::ranges::any_of(transaction_keys(*client.state), is_covered);
+    return holds_for_any_key(worker, client, spec, args,
+                             [&](DbId db, std::string_view key) { return db == 0 && is_covered(key); });
+}
+
+/// Holds the command back for CLIENT PAUSE, a migration, the backlog of search indexes, the preparations of an
+/// EXEC, or a full log.
 [[gnu::always_inline]] inline std::optional<Outcome> check_pauses(WorkerCore& worker, ClientCore& client,
                                                                   const Prepared& command, Args args,
                                                                   const GateInput& asked) {
     const CommandSpec& spec = *command.spec;
     if ((__builtin_expect(worker.node.pause.holds(true, worker.now_ms), 0) && is_paused(asked)) ||
         (__builtin_expect(worker.node.migrating.holds_any(worker.now_ms), 0) &&
-         waits_for_migration(worker, *client.state, spec, args)))
+         waits_for_migration(worker, *client.state, spec, args)) ||
+        (__builtin_expect(worker.node.indexer->lags(), 0) && waits_for_indexing(worker, client, spec, args)))
         return pause_for(client, Pause::client_pause);
-    if (__builtin_expect((spec.flags & (kMigrates | kRunsQueue)) != 0, 0)) {
+    if (__builtin_expect((spec.flags & (kMigrates | kMayDeleteDocuments | kRunsQueue)) != 0, 0)) {
         if (!prepare_queue(*worker.node.view, *client.state)) return pause_for(client, Pause::client_pause);
-        if (has_late_commands(client, spec)) return begin_late_commands(worker, client, command);
+        if (has_late_commands(client, spec) || (client.feeder == nullptr && deletes_documents(*client.state, spec, args)))
+            return begin_late_commands(worker, client, command);
     }
     if (__builtin_expect(!log_has_room(worker, client, spec, args), 0)) return pause_for(client, Pause::room);
     return std::nullopt;
@@ -389,7 +403,7 @@ template <bool kShort>
 }
 
 [[gnu::always_inline]] inline Lsn seen_lsn(const WorkerCore& worker, const Prepared& command) {
-    if ((command.spec->flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0)
+    if ((command.spec->flags & kWalksShards) != 0)
         return worker.run.store.log().last_lsn();
     if (command.one_key) return worker.run.store.shard_lsn(command.key.shard());
     Lsn highest = 0;
@@ -443,7 +457,7 @@ template <bool kShort>
         run.store.go_on(worker.batch);
     else
         run.store.begin(worker.batch, worker.now_ms);
-    const bool walks = !kShort && (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kRunsCommands)) != 0;
+    const bool walks = !kShort && (spec.flags & (kWalksShards | kRunsCommands)) != 0;
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
     obstacle = __builtin_expect(walks, 0) ? run_walk(worker, client, command, args, mark)

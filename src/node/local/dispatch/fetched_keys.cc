@@ -212,6 +212,7 @@ void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec)
     run.walk.random = client.random;
     run.walk.listing = client.fetch.take_listing();
     run.walk.steps = client.fetch.steps;
+    run.walk.search = client.fetch.search;
     run.walk.task_result = client.fetch.task_result();
     if (worker.coordinator == nullptr) return;
     // A forwarded command is one part of an answer for the whole cluster.
@@ -231,6 +232,7 @@ Obstacle end_walk(WorkerCore& worker, ClientCore& client, size_t mark) {
     if (walk.lock_missed) return Obstacle::lock;
     for (const LogAddress address : walk.wanted) client.fetch.want_name(address);
     client.fetch.steps = std::move(walk.steps);
+    client.fetch.search = std::move(walk.search);
     client.fetch.want_task(std::move(walk.task));
     client.fetch.want_listing(std::move(walk.listing));
     return Obstacle::disk;

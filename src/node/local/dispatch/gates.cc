@@ -267,7 +267,7 @@ bool saves_no_half_script(const GateInput& in, std::string& why) {
 
 /// Beyond what Redis allows, whoever looks into the trouble is answered.
 bool allowed_meanwhile(const GateInput& in, std::string& why) {
-    const bool needs_data = !in.spec.keys.empty() || has(in, kLocksAll | kLocksScan | kLocksRandom | kRunsCommands | kWrite);
+    const bool needs_data = !in.spec.keys.empty() || has(in, kWalksShards | kRunsCommands | kWrite);
     const bool is_of_use = has(in, kAllowBusy) || (in.spec.categories & kCatConnection) != 0;
     const bool needs_peers = in.worker.coordinator != nullptr && in.spec.spread != Spread::none;
     if (is_of_use && !needs_data && !needs_peers) return true;
@@ -329,7 +329,7 @@ bool has_effects(const CommandSpec& spec) {
 
 bool is_paused(const GateInput& in) {
     if (has(in, kAdmin)) return false;
-    const bool is_about_data = !in.spec.keys.empty() || has(in, kControl | kLocksAll | kLocksScan | kLocksRandom);
+    const bool is_about_data = !in.spec.keys.empty() || has(in, kControl | kWalksShards);
     const bool is_clients_ping = has(in, kHealthCheck) && in.client.user != kPeerUser;
     if ((is_about_data || is_clients_ping) && in.node.pause.holds(false, in.worker.now_ms)) return true;
     if (!is_replicated(in.spec)) return false;  // a read may have to merge what other nodes have written

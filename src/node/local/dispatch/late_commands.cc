@@ -18,6 +18,7 @@ struct LateCommands {
     std::vector<QueuedCommand> commands;  // the MIGRATE, or the transaction's whole queue
     std::vector<bool> is_late;            // for each of them
     bool is_transaction = false;
+    bool is_search = false;  // all commands are search commands, and run on the job's thread
     DbId db = 0;             // when the command arrived
     std::string exec_reply;  // without the late commands
     std::shared_ptr<MigrationJob> job = std::make_shared<MigrationJob>();
@@ -65,10 +66,20 @@ bool node_commands_are_late(const ClientCore& client) {
             (has_irreversible_script(*client.state) && cluster->mode().reaches_other_slots()));
 }
 
+/// No node of a sharded ring has all documents, so each query needs its own routing.
+bool runs_as_pipeline(const ClientCore& client) {
+    const ClusterHooks* const cluster = client.worker.coordinator.get();
+    const std::vector<QueuedCommand>& queue = client.state->queue;
+    return cluster != nullptr && !queue.empty() &&
+           std::ranges::all_of(queue, [](const QueuedCommand& queued) { return searches(*queued.spec); }) &&
+           (!cluster->mode().has_one_coordinator || cluster->mode().is_provisional);
+}
+
 /// Runs EXEC without the late commands, and keeps its reply from the client. The reply may come later.
 Outcome run_others(WorkerCore& worker, ClientCore& client, const Prepared& exec, LateCommands& pending) {
     ClientState& state = *client.state;
-    pending.is_late = find_late(state.queue, node_commands_are_late(client));
+    pending.is_late = pending.is_search ? std::vector<bool>(state.queue.size(), true)
+                                        : find_late(state.queue, node_commands_are_late(client));
     pending.commands = std::exchange(state.queue, {});
     for (size_t i = 0; i < pending.commands.size(); ++i)
         if (!pending.is_late[i]) state.queue.push_back(pending.commands[i]);
@@ -120,7 +131,8 @@ void start_job(WorkerCore& worker, ClientCore& client, LateCommands& pending) {
     DbId db = pending.db;
     for (size_t i = 0; i < pending.commands.size(); ++i) {
         const QueuedCommand& queued = pending.commands[i];
-        if (migrates(*queued.spec)) pending.job->moves.push_back(begin_move(worker, client, queued, db));
+        if (migrates(*queued.spec) || pending.is_search)
+            pending.job->moves.push_back(begin_move(worker, client, queued, db));
         if (!pending.is_late[i] && others.next().starts_with('+') && selects_database(*queued.spec))
             db = static_cast<DbId>(parse_integer(queued.words[1]).value_or(db));
     }
@@ -149,7 +161,7 @@ void run_and_reply(WorkerCore& worker, ClientCore& client, const LateCommands& p
         const QueuedCommand& queued = pending.commands[i];
         if (!pending.is_late[i])
             client.reply.raw(others.next());
-        else if (migrates(*queued.spec))
+        else if (migrates(*queued.spec) || pending.is_search)
             end_move(worker, client, queued, *move++);
         else
             run_node_command(worker, client, queued);
@@ -171,7 +183,7 @@ bool holds_back_node_commands(ClientCore& client) {
 bool has_late_commands(const ClientCore& client, const CommandSpec& spec) {
     using namespace late_commands_cc;
     if (client.feeder != nullptr || (runs_queue(spec) && client.state->multi_failed)) return false;
-    return holds_for_any(client, spec, migrates) ||
+    return holds_for_any(client, spec, migrates) || (runs_queue(spec) && runs_as_pipeline(client)) ||
            (node_commands_are_late(client) && has_node_commands(client.state->queue));
 }
 
@@ -183,6 +195,10 @@ Outcome begin_late_commands(WorkerCore& worker, ClientCore& client, const Prepar
             return refuse_early(worker, client, command, why);
     const auto pending = std::make_shared<LateCommands>();
     pending->is_transaction = runs_queue(*command.spec);
+    pending->is_search = pending->is_transaction ? runs_as_pipeline(client) : !migrates(*command.spec);
+    if (pending->is_search && !worker.node.start_migration)
+        return refuse_early(worker, client, command, "ERR this server has no thread for that command");
+    pending->job->is_resp3 = client.reply.resp3();
     pending->db = static_cast<DbId>(client.state->db.load());
     pending->job->client = client.handle;
     if (client.cluster.request.write_level != ForwardMessage::kDefaultLevel)

@@ -1,9 +1,11 @@
 // Runs the commands that can't run together with the rest of their transaction:
 //   - MIGRATE, which can't wait for another server under the transaction's locks (migration.h);
 //   - node commands, such as CLIENT PAUSE and CONFIG SET, if the transaction runs on another node or may be
-//     taken back (script_retry.h).
+//     taken back (script_retry.h);
+//   - search queries on a sharded ring, if the transaction has nothing else.
 // EXEC runs without these late commands. They run on the client's node once it has committed, and their
-// replies take their places in EXEC's. A MIGRATE outside a transaction takes the same path.
+// replies take their places in EXEC's. Outside a transaction, MIGRATE and FT.DROPINDEX with DD take the same
+// path.
 //
 // Thread rule: the connection's thread.
 #pragma once

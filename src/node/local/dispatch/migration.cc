@@ -8,6 +8,8 @@
 
 #include "cluster/wire/cell_name.h"
 #include "commands/command_table.h"
+#include "commands/node_view.h"
+#include "commands/search/search_access.h"
 #include "keyspace/cells/step_commands.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/dispatch/accounting.h"
@@ -52,6 +54,30 @@ const QueuedCommand* find_overtaking(const std::vector<QueuedCommand>& queue) {
     return nullptr;
 }
 
+// These two return the command's error, or nothing.
+
+std::string take_request(Args args, MigrationJob::Move& move) {
+    auto request = parse_migrate(args);
+    if (!request) return std::string(request.error());
+    move.request = std::move(*request);
+    return {};
+}
+
+/// The job's own connection may do anything, so it gets the index that was checked, and never an alias.
+std::string take_search(NodeCore& node, const ClientState& client, const QueuedCommand& queued,
+                        MigrationJob::Move& move) {
+    const auto args = views_of(queued);
+    move.search_words = queued.words;
+    move.deletes_documents = !searches(*queued.spec);
+    const IndexDefinitions::Definition index = node.view->search()->definitions()->find(args[1]);
+    if (index == nullptr)
+        return move.deletes_documents ? "Unknown index name" : fmt::format("{}: no such index", args[1]);
+    move.search_words[1] = index->name;
+    const auto allowed = IndexRequest{node.users, client, *queued.spec, args}.check_access(
+        *index, move.deletes_documents ? kKeyAccess | kKeyDelete : kKeyAccess);
+    return allowed ? "" : allowed.error().message;
+}
+
 }  // namespace migration_cc
 }  // namespace
 
@@ -73,11 +99,11 @@ MigrationJob::Move begin_move(WorkerCore& worker, ClientCore& client, const Queu
     MigrationJob::Move move;
     move.db = db;
     std::string why;
-    auto request = parse_migrate(args);
-    if (!is_still_permitted({worker.node, worker, *client.state, *queued.spec, args}, why) || !request)
-        move.reply = fmt::format("-{}\r\n", why.empty() ? request.error() : why);
-    else
-        move.request = std::move(*request);
+    if (is_still_permitted({worker.node, worker, *client.state, *queued.spec, args}, why))
+        why = migrates(*queued.spec) ? migration_cc::take_request(args, move)
+                                     : migration_cc::take_search(worker.node, *client.state, queued, move);
+    std::ranges::replace_if(why, [](char each) { return each == '\r' || each == '\n'; }, ' ');
+    if (!why.empty()) move.reply = fmt::format("-{}\r\n", why);
     return move;
 }
 

@@ -11,6 +11,7 @@
 #pragma once
 
 #include "commands/command_table.h"
+#include "keyspace/indexing/indexer.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/worker_core.h"
 #include "node/local/dispatch/gates.h"
@@ -26,7 +27,8 @@ namespace torc {
                           state.reply_mode != ReplyMode::on ||
                           state.tracking.on.load(std::memory_order_relaxed);
     if (has_mode || worker.scripting != nullptr || node.replays_commands.load(std::memory_order_relaxed) ||
-        node.migrating.holds_any(worker.now_ms) || !lasting_gates_are_open(node, state))
+        node.migrating.holds_any(worker.now_ms) || node.indexer->lags() ||
+        !lasting_gates_are_open(node, state))
         return false;
     const LiveSettings& live = node.config.live;
     worker.short_path = {

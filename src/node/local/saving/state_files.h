@@ -7,10 +7,12 @@
 #include "export/function_file.h"
 #include "node/local/core/left_out_file.h"
 #include "node/local/saving/redis_files.h"
+#include "node/local/search/index_catalog.h"
 
 namespace torc {
 
-inline constexpr std::string_view kStateFileNames[] = {kManifestName, kFunctionFileName, kImportMarkName,
-                                                       kReplacementMarkName, LeftOutFile::kName};
+inline constexpr std::string_view kStateFileNames[] = {kManifestName,      kFunctionFileName,
+                                                       kImportMarkName,    kReplacementMarkName,
+                                                       LeftOutFile::kName, kIndexCatalogFileName};
 
 }  // namespace torc

@@ -286,7 +286,7 @@ std::optional<bool> ScriptRun::may_run(std::span<const std::string_view> words) 
 /// Locks and loads the command's keys, which the script may not have declared.
 void ScriptRun::take_keys(const CommandSpec& spec, Args words) {
     HeldLocks& locks = client_.worker.locks;
-    if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0) return locks.widen_to_all();
+    if ((spec.flags & kWalksShards) != 0) return locks.widen_to_all();
     std::vector<KeyPosition>& positions = client_.worker.key_positions;
     positions.clear();
     if (!find_keys(spec, words, positions)) return;

@@ -1,0 +1,97 @@
+// The commands that read search indexes. src/search has their arguments and replies.
+#include <optional>
+#include <vector>
+
+#include "base/time.h"
+#include "commands/call.h"
+#include "commands/errors.h"
+#include "commands/node_view.h"
+#include "commands/search/search_access.h"
+#include "commands/server/built_in_modules.h"
+#include "resp/number.h"
+#include "search/aggregate/cursor_table.h"
+
+namespace torc {
+namespace {
+namespace index_queries_cc {
+
+IndexRequest request_of(Call& call) {
+    return {call.node.users(), call.client, call.spec, call.args};
+}
+
+template <ParseIndexQuery* kParse, bool kReportsProgress = false>
+void query(Call& call) {
+    call.node.search()->run_query(call, {kParse, kReportsProgress});
+}
+
+void list(Call& call) {
+    const auto all = call.node.search()->definitions();
+    std::vector<std::string_view> names;
+    for (const auto& [name, index] : all->indexes)
+        if (request_of(call).check_access(*index, kKeyAccess)) names.emplace_back(name);
+    call.reply.set(names.size());
+    for (const std::string_view name : names) call.reply.bulk(name);
+}
+
+/// Passes the cursor in args[2] and args[3] to `use`, and replies with any error.
+template <class Use>
+void with_cursor(Call& call, const Use& use) {
+    const auto index = request_of(call).readable_index(*call.node.search()->definitions(), call.args[2]);
+    if (!index) return call.reply.error(index.error().message);
+    const std::optional<int64_t> id = parse_integer(call.args[3]);
+    if (!id || *id < 0) return call.reply.error("Bad cursor ID");
+    const Result<void> used = use(CursorTable::Handle{static_cast<uint64_t>(*id), (*index)->name, {}});
+    if (!used) call.reply.error(used.error().message);
+}
+
+void read_cursor(Call& call) {
+    std::optional<uint64_t> count;
+    if (call.args.size() > 4) {
+        if (call.args.size() != 6 || !word_is(call.args[4], "count"))
+            return call.reply.error(errors::kSyntax);
+        const std::optional<int64_t> number = parse_integer(call.args[5]);
+        if (!number || *number < 0) return call.reply.error("Bad value for COUNT");
+        count = *number;
+    }
+    const int64_t now_ms = call.node.clock().monotonic_ns() / 1'000'000;
+    with_cursor(call, [&](const CursorTable::Handle& cursor) {
+        return call.node.search()->cursors().read(cursor, count, now_ms, call.reply);
+    });
+}
+
+void erase_cursor(Call& call) {
+    with_cursor(call, [&](const CursorTable::Handle& cursor) {
+        const Result<void> erased = call.node.search()->cursors().erase(cursor);
+        if (erased) call.reply.ok();
+        return erased;
+    });
+}
+
+constexpr uint64_t kReadsIndex = kCatRead | kCatSearch;
+
+constexpr CommandSpec query_row(std::string_view name, int arity, CommandFn run) {
+    return on_cluster({name, arity, kReadonly | kSearches, kReadsIndex, {}, run}, Spread::to_nodes);
+}
+
+constexpr CommandSpec kCursorCommands[] = {
+    on_cluster({"del", 4, kReadonly, kReadsIndex, {}, erase_cursor}, Spread::index_cursor),
+    on_cluster({"read", -4, kReadonly, kReadsIndex, {}, read_cursor}, Spread::index_cursor),
+};
+
+constexpr CommandSpec kRows[] = {
+    query_row("ft.search", -3, query<parse_search_query>),
+    query_row("ft.aggregate", -3, query<parse_aggregate_query>),
+    query_row("ft.info", 2, query<parse_info_query, true>),
+    query_row("ft.tagvals", 3, query<parse_tag_values_query>),
+    {"ft._list", 1, kReadonly, kReadsIndex, {}, list},
+    {"ft.cursor", -2, 0, kCatSearch, {}, nullptr, kCursorCommands},
+};
+
+}  // namespace index_queries_cc
+}  // namespace
+
+std::span<const CommandSpec> index_query_commands() {
+    return index_queries_cc::kRows;
+}
+
+}  // namespace torc

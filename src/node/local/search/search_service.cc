@@ -1,0 +1,201 @@
+#include "node/local/search/search_service.h"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "base/io/log.h"
+#include "commands/call.h"
+#include "keyspace/cluster_state/cluster_core.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/clients/routed_search.h"
+#include "node/local/core/worker_core.h"
+
+namespace torc {
+namespace {
+namespace search_service_cc {
+
+IndexSet::Place place_of_keys(const NodeCore& node) {
+    if (node.cluster == nullptr) return {node.store->physical_db(0), false};
+    return {node.cluster->topology()->ring->state().databases.stored(0), true};
+}
+
+/// Other replicas have what is damaged here, so an answer without it would be wrong.
+bool ask_for_repair(NodeCore& node, const WalkedKey& key) {
+    if (node.cluster == nullptr || node.cluster->topology()->ring->owners(0).size() < 2) return false;
+    if (key.state == WalkedKey::State::lost_record)
+        return node.cluster->lost_records.report(key.address.units);
+    if (key.has_name())
+        node.post_to_first_worker([name = std::string(key.key)](WorkerCore& worker) {
+            worker.coordinator->restore(name);
+            worker.coordinator->check_pages(name);
+        });
+    return true;
+}
+
+}  // namespace search_service_cc
+}  // namespace
+
+SearchService::SearchService(NodeCore& node)
+    : node_(node),
+      indexer_(
+          *node.store, node.environment.clock, [&node] { return search_service_cc::place_of_keys(node); },
+          [&node](const WalkedKey& key) { return search_service_cc::ask_for_repair(node, key); }),
+      cursors_(node.cluster == nullptr ? 0 : cursor_tag_of(node.cluster->self), node.environment.random_seed),
+      catalog_(node.environment.disk, node.environment.clock, node.config.text("dir"),
+               [this](const IndexDefinitions& definitions) { adopt(definitions); }),
+      graphs_(node.environment.disk, node.environment.clock, node.config.text("dir")),
+      trouble_(node.environment.clock) {}
+
+void SearchService::load() {
+    if (!indexer_.has_indexes()) return;
+    indexer_.follow_database();
+    const std::shared_ptr<const IndexSet> set = indexer_.current();
+    log_notice("Building {} search indexes", set->indexes().size());
+    graphs_.load(*set);
+    indexer_.build();
+}
+
+void SearchService::shut_down() {
+    catalog_.store_last_changes();
+    if (node_.store->log_enabled() && !node_.loading.load()) graphs_.save_all(*indexer_.current());
+}
+
+// ---- definitions
+
+void SearchService::adopt(const IndexDefinitions& definitions) {
+    for (const auto set = indexer_.current(); const auto& kept : set->indexes())
+        if (!definitions.indexes.contains(kept->definition().name))
+            cursors_.erase_all_of(kept->definition().name);
+    indexer_.set_definitions(definitions.indexes | std::views::values |
+                             std::ranges::to<Indexer::Definitions>());
+}
+
+Result<void> SearchService::change(const Edit& edit) {
+    const bool has_older_member =
+        node_.cluster != nullptr && node_.cluster->common_bus_version.load() < bus_since::kSearch;
+    return catalog_.change([&](IndexDefinitions& all) -> Result<void> {
+        const size_t before = all.indexes.size();
+        if (auto edited = edit(all); !edited) return edited;
+        if (!has_older_member || before != 0 || all.indexes.empty()) return {};
+        return fail(ErrorKind::refused,
+                    "ERR Search needs a release that has it on every node of the cluster");
+    });
+}
+
+/// A part of a cluster's flush leaves this to the client's node, and so does a run that may not be committed.
+void SearchService::drop_for_flush(const ClientState& client) {
+    if (!indexer_.has_indexes()) return;
+    const ClientCore& connection = node_.clients.core_of(client);
+    if (connection.cluster.request.walked_shards == nullptr && connection.worker.workspace_run == nullptr)
+        drop_all();
+}
+
+/// After an error the catalog has warned, and stores the change later.
+void SearchService::drop_all() {
+    (void)catalog_.change([](IndexDefinitions& all) -> Result<void> {
+        all = {};
+        return {};
+    });
+}
+
+// ---- queries
+
+Result<QueryJob::Request> SearchService::request_of(const Call& call, ClientCore& client,
+                                                    QueryKind kind) const {
+    const IndexRequest asked{node_.users, call.client, call.spec, call.args};
+    auto index = asked.readable_index(*definitions(), call.args[1]);
+    if (!index) return fail(index.error());
+    if (client.worker.workspace_run != nullptr)
+        return fail(ErrorKind::refused, std::string(kQueryAcrossShards));
+    QueryJob::Request request{.kind = kind,
+                              .definition = std::move(*index),
+                              .words = {call.args.begin() + 2, call.args.end()},
+                              .protocol = call.reply.protocol(),
+                              .max_bytes = call.reply.room()};
+    if (const auto& shards = client.cluster.request.walked_shards) request.part_of = *shards;
+    if (RoutedSearch* const routed = client.cluster.command.search.get(); routed && !routed->parts.empty()) {
+        if (routed->digest != digest_of(*request.definition))
+            return fail(ErrorKind::busy, std::string(kIndexHasChanged));
+        request.parts = std::move(routed->parts);
+    }
+    return request;
+}
+
+void SearchService::run_query(Call& call, QueryKind kind) {
+    ClientCore& client = node_.clients.core_of(call.client);
+    WorkerCore& worker = client.worker;
+    RunningCommand::Walk& walk = worker.run.walk;
+    if (walk.search != nullptr) return walk.search->job->write_reply(call.reply);
+    auto request = request_of(call, client, kind);
+    if (!request) {
+        const bool lacks_index = request.error().kind == ErrorKind::not_found;
+        if (lacks_index && client.cluster.request.walked_shards != nullptr)
+            return call.reply.bulk(std::string(sizeof(uint64_t), '\0'));
+        return call.reply.error(request.error().message);
+    }
+    indexer_.follow_database();
+    const QueryJob::Node node{*node_.store, indexer_, cursors_, node_.environment.clock, has_stopped_};
+    const auto job = std::make_shared<QueryJob>(node, std::move(*request));
+    if (worker.locks.holds_all()) {
+        worker.keyspaces[0]->finish();  // the earlier commands of the transaction or script
+        job->run(HeldShards::all);
+        return job->write_reply(call.reply);
+    }
+    walk.search = std::make_shared<SearchRun>(job);
+    walk.task = [job] {
+        job->run(HeldShards::none);
+        return Result<void>();
+    };
+}
+
+// ---- background work
+
+void SearchService::on_timer(WorkerCore& worker) {
+    if (worker.index != 0) return;
+    if (catalog_.begin_store()) worker.host.run_blocking([this] { catalog_.store(); });
+    if (!indexer_.may_have_work() || node_.loading.load()) return;
+    if (cursors_.size() != 0) cursors_.erase_idle(node_.environment.clock.monotonic_ns() / 1'000'000);
+    indexer_.follow_database();
+    start_indexing(worker);
+}
+
+void SearchService::start_indexing(WorkerCore& worker) {
+    constexpr unsigned kMaxThreads = 4;
+    unsigned running = indexing_threads_.load();
+    if (running >= std::min(worker.count, kMaxThreads) || node_.loading.load() ||
+        node_.environment.clock.monotonic_ns() < rests_until_ns_.load() ||
+        !indexing_threads_.compare_exchange_strong(running, running + 1))
+        return;
+    worker.host.run_search([this, &host = worker.host] { index_for_a_while(host); });
+}
+
+/// It goes to the end of the queue after each step, so that queries get their turn.
+void SearchService::index_for_a_while(WorkerHost& host) {
+    constexpr int64_t kRestNs = 100'000'000;
+    const Result<bool> has_more = has_stopped_.load() ? false : indexer_.step();
+    if (has_more.value_or(false)) return host.run_search([this, &host] { index_for_a_while(host); });
+    if (!has_more) {
+        rests_until_ns_.store(node_.environment.clock.monotonic_ns() + kRestNs);
+        const std::lock_guard guard(trouble_mutex_);
+        trouble_.say("A search index can't be built yet: " + has_more.error().message);
+    }
+    --indexing_threads_;
+    if (!has_stopped_.load() && node_.store->log_enabled()) graphs_.save_if_due(*indexer_.current());
+}
+
+SearchFacts SearchService::facts() const {
+    SearchFacts facts{.indexes = {},
+                      .backlog_keys = indexer_.backlog_keys(),
+                      .unreadable_keys = indexer_.unreadable_keys(),
+                      .cursors = cursors_.size(),
+                      .cursor_bytes = cursors_.bytes()};
+    for (const auto set = indexer_.current(); const auto& kept : set->indexes()) {
+        const SearchIndex::Figures figures = kept->index.figures();
+        facts.indexes.push_back({kept->definition().name, figures.documents, figures.bytes,
+                                 figures.unlinked_vectors, kept->indexed_share()});
+    }
+    return facts;
+}
+
+}  // namespace torc

@@ -1,0 +1,177 @@
+#include "node/search/search_router.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/cluster_errors.h"
+#include "commands/search/index_changes.h"
+#include "node/local/core/command_databases.h"
+#include "resp/number.h"
+
+namespace torc {
+namespace {
+
+constexpr std::string_view kIndexesLackMajority =
+    "the definitions of search indexes need a majority of the nodes";
+
+}  // namespace
+
+SearchRouter::SearchRouter(NodeCore& node, PeerLayer& peers, Forwarder& forwarder, KeyRouter& keys,
+                           GroupLayer& groups)
+    : service_(*node.search),
+      users_(node.users),
+      peers_(peers),
+      forwarder_(forwarder),
+      exchange_(peers, forwarder, service_.catalog()),
+      admission_(peers, keys, groups, service_.indexer()),
+      gatherer_(peers, forwarder) {}
+
+Routed SearchRouter::route(const RouteInput& in) {
+    if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
+    if (!in.client.replies->empty()) return in.wait_for_replies();
+    switch (in.spec().spread) {
+        case Spread::to_nodes:
+            return route_query(in);
+        case Spread::index_change:
+            return route_change(in);
+        case Spread::index_cursor:
+            return route_cursor(in);
+        default:
+            if (waits_for_exchange(in)) return Routed::wait;
+            return lacks_majority(in) ? in.refuse(fmt::format("{} {}", kNoReplicas, kIndexesLackMajority))
+                                      : Routed::here;
+    }
+}
+
+/// Makes one exchange for the command. Returns true, with the client paused, until that has ended.
+bool SearchRouter::waits_for_exchange(const RouteInput& in, Awaits awaits) {
+    using Exchange = SearchProgress::Exchange;
+    const bool has_older_member =
+        peers_.cluster.common_bus_version.load() < bus_since::kSearch && !service_.catalog().has_entries();
+    if (peers_.plans.is_alone() || has_older_member) return false;
+    const std::shared_ptr<SearchProgress> search = search_progress_of(in.client);
+    if (search->exchange == Exchange::none) {
+        search->exchange = Exchange::running;
+        exchange_.start(awaits, [search](bool has_majority) {
+            search->exchange = has_majority ? Exchange::reached_majority : Exchange::failed;
+        });
+    }
+    const auto has_ended = [search] { return search->exchange != Exchange::running; };
+    return !has_ended() && peers_.paused.pause(in.client, PauseReason::search, has_ended);
+}
+
+bool SearchRouter::lacks_majority(const RouteInput& in) const {
+    return search_progress_of(in.client)->exchange == SearchProgress::Exchange::failed;
+}
+
+// ---- queries
+
+Routed SearchRouter::route_query(const RouteInput& in) {
+    if (!in.is_from_client() || peers_.plans.is_alone()) {
+        const auto& shards = in.client.cluster.request.walked_shards;
+        return route_part(in, shards != nullptr ? *shards : ~ShardSet());
+    }
+    if (in.client.fetch.search != nullptr) return Routed::here;  // the parts have been merged
+    const std::shared_ptr<SearchProgress> search = search_progress_of(in.client);
+    if (std::exchange(search->needs_exchange, false)) {
+        search->exchange = SearchProgress::Exchange::none;
+        if (waits_for_exchange(in, Awaits::all_live)) return Routed::wait;
+    }
+    const auto index = request_of(in).readable_index(*service_.definitions(), in.args[1]);
+    const bool is_missing = !index && index.error().kind == ErrorKind::not_found;
+    if (is_missing && waits_for_exchange(in)) return Routed::wait;
+    if (is_missing && lacks_majority(in))
+        return in.refuse(fmt::format("{} {}", kNoReplicas, kIndexesLackMajority));
+    return index ? gatherer_.gather(in, **index) : in.refuse(index.error().message);
+}
+
+Routed SearchRouter::route_part(const RouteInput& in, const ShardSet& shards) {
+    const IndexDefinitions::Definition index = service_.definitions()->find(in.args[1]);
+    if (index != nullptr) return admission_.admit(in, *index, shards);
+    return in.client.fetch.search == nullptr ? Routed::here : in.refuse(kIndexHasChanged);
+}
+
+/// A cursor's rows are read once, so the command counts as a write, which is never sent twice.
+Routed SearchRouter::route_cursor(const RouteInput& in) {
+    const uint32_t tag =
+        CursorTable::node_tag_of(static_cast<uint64_t>(parse_integer(in.args[3]).value_or(0)));
+    const auto& peers = peers_.plans.topology().peers;
+    const auto owner =
+        std::ranges::find_if(peers, [tag](const Peer& peer) { return cursor_tag_of(peer.id) == tag; });
+    if (!in.is_from_client() || tag == cursor_tag_of(peers_.cluster.self) || owner == peers.end())
+        return Routed::here;
+    if (const auto index = request_of(in).readable_index(*service_.definitions(), in.args[2]); !index)
+        return in.refuse(index.error().message);
+    if (owner->liveness != Liveness::alive)
+        return in.refuse("NOREPLICAS the node that has the cursor is down");
+    ForwardedRequest request;
+    request.commands.add(in.args);
+    request.write = true;
+    request.node = owner->id;
+    const auto whole = forwarder_.begin_gather(in.client, GatherKind::any);
+    forwarder_.bind_part(in.client, whole, whole->expect(), request);
+    forwarder_.send(std::move(request));
+    return Routed::elsewhere;
+}
+
+// ---- changes
+
+/// Some libraries create their indexes before each write, so that refusal needs no other node.
+Routed SearchRouter::route_change(const RouteInput& in) {
+    if (in.is_from_client()) {
+        IndexDefinitions trial = *service_.definitions();
+        const Result<void> tried = apply_index_change(request_of(in), trial);
+        const bool may_be_stale =
+            !exchange_.is_recent() || (!tried && tried.error().kind == ErrorKind::not_found);
+        if (may_be_stale && waits_for_exchange(in)) return Routed::wait;
+        if (!tried && !lacks_majority(in)) return in.refuse(tried.error().message);
+    }
+    if (in.is_from_client() && !lacks_majority(in) && remote_coordinator_of(peers_.plans.plan(0)) != 0 &&
+        peers_.cluster.common_bus_version.load() >= bus_since::kSearch) {
+        ForwardedRequest request;
+        request.commands.add(in.args);
+        request.write = true;
+        request.deadline_ms = peers_.clock.now_ms() + 4 * peers_.clock.request_timeout_ms();
+        return forwarder_.forward(in.client, std::move(request));
+    }
+    if (waits_for_exchange(in)) return Routed::wait;
+    return lacks_majority(in) ? in.refuse(not_applied_error(kNoReplicas, kIndexesLackMajority))
+                              : Routed::here;
+}
+
+void SearchRouter::ran(ClientCore& client, const CommandSpec& spec, size_t mark) {
+    const std::string_view reply = client.output.view().substr(mark);
+    if (spec.spread != Spread::index_change || !reply.starts_with('+') || peers_.plans.is_alone()) return;
+    const ReplyTicket ticket(client.replies,
+                             client.replies->push_pending(reply, 0, 0, client.reply_is_muted));
+    client.output.truncate(mark);
+    client.reply_is_pending = true;
+    (void)service_.catalog().take_urgent();
+    exchange_.start(Awaits::all_live, [ticket](bool has_majority) {
+        if (ticket.client() == nullptr) return;
+        has_majority ? ticket.complete() : ticket.fail(in_doubt_error(kIndexesLackMajority));
+    });
+}
+
+Routed SearchRouter::drop_before_flush(const RouteInput& in) {
+    const Args args = in.args;
+    const bool is_valid =
+        args.size() == 1 || (args.size() == 2 && (word_is(args[1], "sync") || word_is(args[1], "async")));
+    const bool flushes_indexed = (in.spec().flags & kOtherDb) != 0 || selected_db(*in.client.state) == 0;
+    if (!is_valid || !flushes_indexed || !service_.catalog().has_entries()) return Routed::here;
+    const std::shared_ptr<SearchProgress> search = search_progress_of(in.client);
+    if (search->has_dropped_indexes)
+        return waits_for_exchange(in, Awaits::all_live) ? Routed::wait : Routed::here;
+    if (!in.client.replies->empty()) return in.wait_for_replies();
+    if (waits_for_exchange(in)) return Routed::wait;
+    if (service_.definitions()->indexes.empty()) return Routed::here;
+    if (lacks_majority(in)) return in.refuse(not_applied_error(kNoReplicas, kIndexesLackMajority));
+    service_.drop_all();
+    search->has_dropped_indexes = true;
+    search->exchange = SearchProgress::Exchange::none;
+    return drop_before_flush(in);
+}
+
+}  // namespace torc
