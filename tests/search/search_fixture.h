@@ -54,7 +54,8 @@ inline std::string reply_line(const ReplyTree& reply) {
     if (reply.kind == '-') return "-" + reply.text;
     if (reply.kind != '*') return reply.text;
     std::string line = "[";
-    for (const ReplyTree& item : reply.items) line += (&item == reply.items.data() ? "" : " ") + reply_line(item);
+    for (const ReplyTree& item : reply.items)
+        line += (&item == reply.items.data() ? "" : " ") + reply_line(item);
     return line + "]";
 }
 
@@ -98,7 +99,9 @@ class SearchFixture {
         put(key, {.fields = std::move(fields), .json = {}});
     }
     /// `json` must be canonical text.
-    void put_json(const std::string& key, std::string json) { put(key, {.fields = {}, .json = std::move(json)}); }
+    void put_json(const std::string& key, std::string json) {
+        put(key, {.fields = {}, .json = std::move(json)});
+    }
     void erase(const std::string& key) {
         documents.stored.erase(key);
         const SearchIndex::Change change{name_of(key), nullptr};
@@ -116,7 +119,9 @@ class SearchFixture {
         }
         return {out.data(), out.size()};
     }
-    ReplyTree run(std::string_view command, const Words& words) { return reply_tree(run_raw(command, words)); }
+    ReplyTree run(std::string_view command, const Words& words) {
+        return reply_tree(run_raw(command, words));
+    }
     /// Return reply_line(). `options` are split at blanks, and `more` follow them as they are.
     std::string search(std::string_view query, std::string_view options = {}, const Words& more = {}) {
         return reply_line(run("FT.SEARCH", joined(query, options, more)));
@@ -166,7 +171,8 @@ class SearchFixture {
             parts.push_back(std::move(*part));
         }
         if (before_merge) before_merge(parts);
-        return (*query)->merge(Views(parts.begin(), parts.end()), {cursors, user, now_ms, watch, max_bytes}, reply);
+        return (*query)->merge(Views(parts.begin(), parts.end()), {cursors, user, now_ms, watch, max_bytes},
+                               reply);
     }
 };
 

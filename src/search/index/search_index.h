@@ -3,12 +3,12 @@
 // Thread rule: any thread. No method waits for anything but the index's own locks.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <string>
+#include <span>
 #include <string_view>
-#include <vector>
 
 #include "base/result.h"
 #include "search/schema/definition.h"
@@ -16,25 +16,27 @@
 
 namespace torc {
 
+class IndexContents;
+
 class SearchIndex {
   public:
     explicit SearchIndex(std::shared_ptr<const IndexDefinition> definition);
     ~SearchIndex();
 
-    const std::shared_ptr<const IndexDefinition>& definition() const;
+    const std::shared_ptr<const IndexDefinition>& definition() const { return definition_; }
 
     struct Change {
         DocumentName name;
         /// Null: the key is gone. One of the other type, or with a malformed field, leaves the index too.
         const Document* document = nullptr;
     };
-    /// Calls for the same name must not overlap.
+    /// Calls for the same name must not overlap. Of several changes of one name, the last counts.
     void apply(std::span<const Change> changes);
     /// Visits the documents whose Document::stale_at_ms has come, once for each time that they were applied.
     /// The caller must read and apply them again. `visit` runs without the index's lock.
     void take_stale(int64_t now_ms, const std::function<void(const DocumentName&)>& visit);
     /// The earliest such time, or kNoExpiry. It takes no lock.
-    int64_t next_stale_ms() const;
+    int64_t next_stale_ms() const { return next_stale_ms_.load(); }
 
     // ---- the graphs of vector fields
     /// Links new vectors for about a millisecond. Returns false if none is left for this thread.
@@ -55,6 +57,19 @@ class SearchIndex {
         uint64_t graph_changes = 0;  // since the start; loaded vectors don't count
     };
     Figures figures() const;
+
+    /// For the queries of this folder.
+    const IndexContents& contents() const { return *contents_; }
+
+  private:
+    void apply_batch(std::span<const Change> changes);
+    /// Needs the lock for writing.
+    void publish_figures();
+
+    const std::shared_ptr<const IndexDefinition> definition_;
+    const std::unique_ptr<IndexContents> contents_;
+    std::atomic<uint64_t> documents_ = 0, bytes_ = 0;
+    std::atomic<int64_t> next_stale_ms_ = kNoExpiry;
 };
 
 }  // namespace torc

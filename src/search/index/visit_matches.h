@@ -46,7 +46,8 @@ struct MatchedValue {
 struct MatchedDocument {
     std::string_view key;
     double score = 0;
-    /// One for each of vector_clauses_of(). It is absent if the document matched without that clause.
+    /// One for each of vector_clauses_of(). That of a VECTOR_RANGE is absent if the document lies outside it,
+    /// and may be if the clause has no `distance_name`.
     std::span<const std::optional<double>> distances;
     std::span<MatchedValue> values;      // one for each wanted field; the visitor may move from them
     const Document* document = nullptr;  // set if the whole document was wanted

@@ -1,0 +1,254 @@
+#include "search/index/query_run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "search/index/query_evaluator.h"
+#include "search/index/text_scores.h"
+
+namespace torc {
+namespace {
+namespace query_run_cc {
+
+/// A read may go to the disk.
+constexpr uint64_t kStepsPerRead = 4096;
+
+/// Adds the indexed fields, which the fingerprint needs. Returns nothing if there are no others.
+std::vector<std::string> with_indexed_fields(std::vector<std::string> fields,
+                                             const IndexDefinition& definition) {
+    std::erase_if(fields, [&](const std::string& field) {
+        return std::ranges::contains(definition.hash_fields, field);
+    });
+    if (fields.empty() || definition.is_on_json) return {};
+    std::ranges::sort(fields);
+    fields.erase(std::ranges::unique(fields).begin(), fields.end());
+    fields.insert(fields.end(), definition.hash_fields.begin(), definition.hash_fields.end());
+    return fields;
+}
+
+}  // namespace query_run_cc
+}  // namespace
+
+bool is_value_indexed(const IndexDefinition& definition, const WantedField& field) {
+    const FieldSpec* const spec = field.source.spec;
+    if (spec == nullptr) return false;
+    if (spec->type == FieldType::numeric) return true;
+    return has_sort_text(*spec) && (!field.is_verbatim || (spec->is_unnormalized && !definition.is_on_json));
+}
+
+QueryRun::QueryRun(const IndexContents& contents, const MatchRequest& request, const Options& options,
+                   const PartScope& scope)
+    : contents_(contents),
+      request_(request),
+      options_(options),
+      scope_(scope),
+      budget_(scope.watch, scope.max_bytes) {
+    using query_run_cc::with_indexed_fields;
+    const IndexDefinition& definition = contents.definition();
+    std::vector<std::string> paths;
+    for (const WantedField& field : request.fields)
+        if (!is_value_indexed(definition, field)) paths.push_back(field.source.path);
+    needs_documents_ = !paths.empty();
+    value_fields_ = with_indexed_fields(paths, definition);
+    paths.insert(paths.end(), options.content_fields.begin(), options.content_fields.end());
+    content_fields_ = with_indexed_fields(std::move(paths), definition);
+
+    const std::vector<const VectorClause*> clauses = vector_clauses_of(request.query);
+    if (clauses.size() > kMaxVectorClauses) {
+        budget_.stop({ErrorKind::refused, "ERR A query may have at most " +
+                                              std::to_string(kMaxVectorClauses) + " vector clauses"});
+        return;
+    }
+    for (const VectorClause* clause : clauses)
+        measures_.push_back({clause, ExactDistance(definition.fields[clause->field].vector, clause->blob)});
+    measure_ranges();
+}
+
+FoundSet QueryRun::documents_with_keys() {
+    const DocumentTable& table = contents_.documents();
+    if (!options_.keys) return FoundSet(&table.all());
+    std::vector<DocumentNumber> numbers;
+    for (const std::string_view key : *options_.keys)
+        if (budget_.spend(32)) table.find_key(key, numbers);
+    DocumentSetBuilder builder(table.end());
+    builder.add(numbers);
+    return FoundSet(builder.finish());
+}
+
+QueryRun::Found QueryRun::find() {
+    QueryEvaluator evaluator(
+        contents_, request_.query.language,
+        [this](const VectorClause& clause) { return documents_inside(clause); }, budget_);
+    const FoundSet within = documents_with_keys();
+    // The result borrows from the tree, so the tree must not move.
+    Found found{std::make_unique<NodeMatches>(evaluator.evaluate(request_.query.filter, *within)), {}};
+    found.documents = options_.keys ? FoundSet(within->intersection(*found.root->documents))
+                                    : FoundSet(&*found.root->documents);
+    return found;
+}
+
+FoundSet QueryRun::in_scope(FoundSet documents) {
+    const DocumentTable& table = contents_.documents();
+    if (table.are_all_in(scope_.shards)) return documents;
+    budget_.spend(documents->size() / 2);
+    return FoundSet(
+        documents->filtered([&](DocumentNumber number) { return scope_.shards[table.shard_of(number)]; }));
+}
+
+std::vector<double> QueryRun::scores_of(const Found& found, std::span<const DocumentNumber> documents) {
+    constexpr uint64_t kScratchBytes = 12;
+    if (!request_.scorer || !budget_.hold(documents.size() * (sizeof(double) + kScratchBytes))) return {};
+    std::vector<double> scores = text_scores(contents_, *request_.scorer, *found.root, documents, budget_);
+    budget_.release(documents.size() * kScratchBytes);
+    return scores;
+}
+
+bool QueryRun::copy_hit(DocumentNumber number, uint64_t version, SearchHit& hit) const {
+    const DocumentRecord* const record = contents_.documents().survivor(number, version);
+    if (record == nullptr) return false;
+    hit.stored_name = record->name().stored;
+    hit.header_bytes = record->header_bytes;
+    hit.shard = record->shard;
+    hit.fingerprint = record->fingerprint;
+    hit.is_doubtful = record->changed_in > std::min(version, ranges_version_);
+    hit.document.reset();
+
+    hit.distances.assign(measures_.size(), std::nullopt);
+    for (size_t i = 0; i < measures_.size(); ++i) {
+        const auto& inside = measures_[i].inside;
+        const auto place =
+            std::ranges::lower_bound(inside, number, {}, [](const auto& pair) { return pair.first; });
+        if (place != inside.end() && place->first == number) hit.distances[i] = place->second;
+    }
+    hit.values.assign(request_.fields.size(), {});
+    for (size_t i = 0; i < request_.fields.size(); ++i) {
+        if (!is_value_indexed(contents_.definition(), request_.fields[i])) continue;
+        const FieldSpec& spec = *request_.fields[i].source.spec;
+        const FieldNumber field = contents_.definition().number_of(spec);
+        if (spec.type == FieldType::numeric)
+            hit.values[i].number = contents_.numbers(field).first_value(number);
+        else if (const auto text = find_sort_text(record->sort_texts(), field))
+            hit.values[i].shown = ShownField{std::string(*text)};
+    }
+    return true;
+}
+
+std::optional<Document> QueryRun::read(const DocumentName& name, bool wants_content) {
+    if (!budget_.spend(query_run_cc::kStepsPerRead)) return std::nullopt;
+    const std::vector<std::string>* fields = wants_content ? &content_fields_ : &value_fields_;
+    if (fields->empty()) fields = &contents_.definition().hash_fields;
+    if (wants_content && request_.wants_whole_document) fields = nullptr;
+    Result<std::optional<Document>> document = scope_.documents.read(name, fields);
+    if (document) return std::move(*document);
+    budget_.stop(std::move(document.error()));
+    return std::nullopt;
+}
+
+void QueryRun::fill_values(SearchHit& hit, bool is_indexed) {
+    const IndexDefinition& definition = contents_.definition();
+    for (size_t i = 0; i < request_.fields.size(); ++i) {
+        const WantedField& wanted = request_.fields[i];
+        if (!is_value_indexed(definition, wanted)) {
+            hit.values[i].shown = show_field(wanted.source, *hit.document);
+            continue;
+        }
+        if (is_indexed) continue;
+        hit.values[i] = {};
+        const FieldSpec& spec = *wanted.source.spec;
+        if (!values_.extract_field(definition, *hit.document, definition.number_of(spec))) continue;
+        const FieldValues& values = values_[definition.number_of(spec)];
+        if (!values.numbers.empty()) hit.values[i].number = values.numbers[0];
+        if (auto text = has_sort_text(spec) ? sort_text_of(spec, values) : std::nullopt)
+            hit.values[i].shown = ShownField{std::move(*text)};
+    }
+}
+
+bool QueryRun::matches_alone(SearchHit& hit) {
+    const IndexDefinition& definition = contents_.definition();
+    const AnalyzedDocument analyzed = DocumentAnalyzer(definition, {}).analyze(*hit.document, std::nullopt);
+    if (analyzed.fault) return false;
+    for (size_t i = 0; i < measures_.size(); ++i) {
+        const VectorClause& clause = *measures_[i].clause;
+        hit.distances[i] = distance_to(measures_[i], *hit.document);
+        if (!(i == 0 && request_.query.nearest) && hit.distances[i] > clause.radius) hit.distances[i].reset();
+    }
+    const auto alone = std::make_unique<IndexContents>(definition, false);
+    const DocumentNumber number = alone->put(hit.name(), std::nullopt, 0, analyzed);
+    const auto inside = [&](const VectorClause& clause) {
+        const auto measure = std::ranges::find(measures_, &clause, &Measure::clause);
+        const bool is_inside = hit.distances[static_cast<size_t>(measure - measures_.begin())].has_value();
+        return DocumentSet(std::span(&number, is_inside ? 1 : 0));
+    };
+    const uint64_t mark = budget_.held_bytes();
+    QueryEvaluator evaluator(*alone, request_.query.language, inside, budget_);
+    const bool matches =
+        !evaluator.evaluate(request_.query.filter, alone->documents().all()).documents->empty();
+    budget_.release_to(mark);
+    return matches && budget_.spend(4 * analyzed.terms.text.size());
+}
+
+bool QueryRun::confirm(SearchHit& hit, bool wants_content) {
+    hit.document = read(hit.name(), wants_content);
+    if (!hit.document) return false;
+    const uint64_t fingerprint = contents_.fingerprint_of(*hit.document);
+    const bool is_indexed = !hit.is_doubtful && fingerprint == hit.fingerprint;
+    if (!is_indexed && !matches_alone(hit)) return false;
+    hit.fingerprint = fingerprint;
+    hit.is_doubtful = false;
+    fill_values(hit, is_indexed);
+    return true;
+}
+
+void QueryRun::visit_copies(size_t count, uint64_t version,
+                            const std::function<DocumentNumber(size_t)>& number_at,
+                            const std::function<bool(size_t, SearchHit&)>& visit) {
+    // The turns grow, since many visitors stop early.
+    constexpr size_t kFirstTurnHits = 16, kMaxTurnHits = 256, kMaxTurnBytes = 256 << 10;
+    std::vector<std::pair<size_t, SearchHit>> copies;
+    for (size_t at = 0; at < count && budget_.spend(8 * copies.size());) {
+        copies.resize(std::min(count, std::clamp(2 * copies.size(), kFirstTurnHits, kMaxTurnHits)));
+        size_t copied = 0;
+        {
+            const auto lock = contents_.read_lock();
+            for (size_t bytes = 0; at < count && copied < copies.size() && bytes < kMaxTurnBytes; ++at) {
+                auto& [place, hit] = copies[copied];
+                if (!copy_hit(number_at(at), version, hit)) continue;
+                place = at;
+                bytes += hit.bytes();
+                ++copied;
+            }
+        }
+        for (auto& [place, hit] : std::span(copies).first(copied)) {
+            if (!visit(place, hit) || !budget_.ok()) return;
+            hit.document.reset();
+        }
+    }
+}
+
+void QueryRun::visit_all(bool wants_content, const std::function<bool(SearchHit&)>& visit) {
+    std::vector<DocumentNumber> numbers;
+    std::vector<double> scores;
+    uint64_t version = 0;
+    const uint64_t mark = budget_.held_bytes();
+    {
+        const auto lock = contents_.read_lock();
+        Found found = find();
+        const FoundSet documents = in_scope(std::move(found.documents));
+        if (!budget_.hold(documents->size() * sizeof(DocumentNumber))) return;
+        numbers = documents->list();
+        scores = scores_of(found, numbers);
+        version = contents_.documents().version();
+    }
+    const uint64_t bytes = bytes_of_column(numbers) + bytes_of_column(scores);
+    budget_.release_to(mark + bytes);
+    visit_copies(
+        numbers.size(), version, [&](size_t at) { return numbers[at]; },
+        [&](size_t at, SearchHit& hit) {
+            hit.score = scores.empty() ? 0 : scores[at];
+            const bool must_read = wants_content || needs_documents_ || hit.is_doubtful;
+            return (must_read && !confirm(hit, wants_content)) || visit(hit);
+        });
+    budget_.release(bytes);
+}
+
+}  // namespace torc
