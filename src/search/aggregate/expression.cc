@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "search/aggregate/functions.h"
+#include "search/schema/option_words.h"
 
 namespace torc::aggregate {
 namespace {
@@ -52,7 +53,7 @@ class Evaluator {
         if (value.is_absent()) {
             budget_.stop(
                 "Could not find the value for a parameter name, consider using EXISTS if applicable for " +
-                expression.value.to_text());
+                word_for_error(expression.value.to_text()));
         }
         return value;
     }

@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "search/aggregate/row.h"
+#include "search/schema/option_words.h"
 
 namespace torc::aggregate {
 
@@ -17,10 +18,9 @@ inline std::string_view without_at_sign(std::string_view word) {
     return word.substr(word.starts_with('@') ? 1 : 0);
 }
 
-/// The beginning of a client's word, for an error message.
+/// For an error message.
 inline std::string quoted_word(std::string_view word) {
-    constexpr size_t kMaxQuotedBytes = 64;
-    return '`' + std::string(word.substr(0, kMaxQuotedBytes)) + '`';
+    return '`' + word_for_error(word) + '`';
 }
 
 }  // namespace torc::aggregate

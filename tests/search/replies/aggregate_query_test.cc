@@ -186,8 +186,8 @@ TEST_F(AggregateQueryTest, OpensACursor) {
 TEST_F(AggregateQueryTest, RefusesBadArguments) {
     add_fruit();
     const std::pair<const char*, const char*> cases[] = {
-        {"LOAD 2 name", "LOAD: fewer"},
-        {"LOAD 2 name AS", "AS: expected"},
+        {"LOAD 2 name", "LOAD: Expected 2"},
+        {"LOAD 2 name AS", "AS: Expected"},
         {"GROUPBY 1 kind", "must begin with @"},
         {"GROUPBY 2 @kind @kind", "more than once"},
         {"GROUPBY 1 @kind REDUCE COUNT 0 AS kind", "more than once"},
@@ -201,9 +201,9 @@ TEST_F(AggregateQueryTest, RefusesBadArguments) {
         {"SORTBY 1 DESC", "must begin with @"},
         {"SORTBY 1 @name SORTBY 1 @price", "Multiple SORTBY"},
         {"SORTBY 9 @a @b @c @d @e @f @g @h @i", "at most 8 sort keys"},
-        {"LIMIT 0 -1", "LIMIT: expected a number"},
+        {"LIMIT 0 -1", "LIMIT: Expected an integer"},
         {"LIMIT 1 0", "must be 0"},
-        {"APPLY", "APPLY: expected"},
+        {"APPLY", "APPLY: Expected"},
         {"APPLY @__score", "not loaded"},
         {"LOAD 1 price APPLY @price+1", "EXISTS"},
         {"FORMAT EXPAND", "`EXPAND` is not supported"},
