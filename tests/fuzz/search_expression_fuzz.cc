@@ -22,7 +22,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
         TORC_CHECK(expression.error().message.starts_with("ERR "));
         return 0;
     }
-    Budget budget({}, 1 << 20);
+    const QueryWatch no_watch;
+    Budget budget(no_watch, 1 << 20);
     const Value value = evaluate(*expression, row, budget);
     if (!budget.ok()) return 0;
     TORC_CHECK(!value.is_absent());

@@ -1,9 +1,9 @@
 #include "search/aggregate/document_row.h"
 
-#include <bit>
 #include <utility>
 
 #include "resp/number.h"
+#include "search/index/order_prefix.h"
 
 namespace torc::aggregate {
 namespace {
@@ -50,12 +50,6 @@ Value value_of_source(const Source& source, const MatchedDocument& match) {
     return distance ? Value(*distance) : Value();
 }
 
-std::string order_of_distance(double distance) {
-    constexpr uint64_t kSignBit = uint64_t{1} << 63;
-    const auto bits = std::bit_cast<uint64_t>(distance + 0.0);  // which turns -0 into 0
-    return order_of_rank((bits & kSignBit) != 0 ? ~bits : bits | kSignBit);
-}
-
 }  // namespace
 
 MatchRequest match_request_of(const Plan& plan) {
@@ -64,7 +58,7 @@ MatchRequest match_request_of(const Plan& plan) {
 
 void load_row(const Plan& plan, const MatchedDocument& match, Row& row) {
     row.order.clear();
-    if (plan.query.nearest) row.order = order_of_distance(match.distances[0].value_or(0));
+    if (plan.query.nearest) row.order = order_of_rank(order_prefix(match.distances[0].value_or(0)));
     row.order += match.key;
     row.values.clear();
     row.values.resize(plan.segments[0].slots);

@@ -17,7 +17,7 @@ class Evaluator {
     /// Returns a literal or a property without copying it. Any other result is put into `made`.
     const Value& value_of(const Expression& expression, Value& made) {
         const Value& value = look_up_or_compute(expression, made);
-        budget_.spend(value.bytes());
+        budget_.touch(value.bytes());
         return value;
     }
 
@@ -51,7 +51,7 @@ class Evaluator {
     const Value& property(const Expression& expression) {
         const Value& value = row_.values[expression.slot];
         if (value.is_absent()) {
-            budget_.stop(
+            budget_.refuse(
                 "Could not find the value for a parameter name, consider using EXISTS if applicable for " +
                 word_for_error(expression.value.to_text()));
         }
@@ -82,7 +82,7 @@ class Evaluator {
         if (op <= Operator::at_least) return Value::of_truth(compare(left, op, right));
         const auto a = left.to_number(), b = right.to_number();
         if (a && b) return Value(calculate(*a, op, *b));
-        budget_.stop("Could not convert value to a number");
+        budget_.refuse("Could not convert value to a number");
         return {};
     }
 
@@ -93,7 +93,7 @@ class Evaluator {
             const auto a = left.to_number(), b = right.to_number();
             order = a && b ? *a <=> *b : std::partial_ordering::unordered;
             if (!(a && b) && op != Operator::equal && op != Operator::unequal)
-                return budget_.stop("Error converting string to a number");
+                return budget_.refuse("Error converting string to a number");
         }
         switch (op) {
             case Operator::equal:

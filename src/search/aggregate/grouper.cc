@@ -17,9 +17,9 @@ class Grouper final : public Collector {
     void add(Row& row) override {
         const size_t combinations = count_combinations(row);
         if (combinations > kMaxGroupsOfRow)
-            budget_.stop("A row may join at most " + std::to_string(kMaxGroupsOfRow) + " groups");
+            budget_.refuse("A row may join at most " + std::to_string(kMaxGroupsOfRow) + " groups");
         const uint64_t row_bytes = row.bytes();
-        for (size_t i = 0; i < combinations && budget_.spend(row_bytes); ++i) {
+        for (size_t i = 0; i < combinations && budget_.touch(row_bytes); ++i) {
             choose_key(row, i);
             change_group(row_bytes, [&](ReducerState& state) { state.add(row); });
         }
@@ -31,13 +31,13 @@ class Grouper final : public Collector {
             const size_t start = out.size();
             for (const Value& value : key) write_value(out, value);
             for (const auto& state : states) state->write(out);
-            if (!budget_.spend(out.size() - start)) return;
+            if (!budget_.touch(out.size() - start)) return;
         }
     }
 
     void merge(WireReader& in) override {
         // Only the one group of GROUPBY 0 can take no bytes.
-        for (uint64_t left = in.varint(in.left() + 1); left > 0 && in.ok() && budget_.spend(); --left) {
+        for (uint64_t left = in.varint(in.left() + 1); left > 0 && in.ok() && budget_.touch(); --left) {
             for (Value& value : key_) value = read_value(in);
             change_group(0, [&](ReducerState& state) { state.merge(in, budget_); });
         }
@@ -46,12 +46,12 @@ class Grouper final : public Collector {
     uint64_t total() const override { return groups_.size(); }
 
     void drain(const std::function<void(Row&)>& take) override {
-        for (uint64_t rank = 0; !groups_.empty() && budget_.spend(); ++rank) {
+        for (uint64_t rank = 0; !groups_.empty() && budget_.touch(); ++rank) {
             auto group = groups_.extract(groups_.begin());
             budget_.release(bytes_of(group.key()));
             Row row{order_of_rank(rank), std::move(group.key())};
             for (auto& state : group.mapped()) {
-                if (!budget_.spend(state->bytes())) return;
+                if (!budget_.touch(state->bytes())) return;
                 budget_.release(state->bytes());
                 row.values.push_back(state->finish());
                 state.reset();
@@ -102,7 +102,7 @@ class Grouper final : public Collector {
         const auto [group, is_new] = groups_.try_emplace(key_);
         if (is_new) begin_group(group->second);
         for (const auto& state : group->second) {
-            if (!budget_.spend(input_bytes)) return;
+            if (!budget_.touch(input_bytes)) return;
             budget_.release(state->bytes());
             change(*state);
             budget_.hold(state->bytes());
@@ -111,7 +111,7 @@ class Grouper final : public Collector {
 
     void begin_group(States& states) {
         if (groups_.size() > kMaxGroups)
-            budget_.stop("An aggregation may have at most " + std::to_string(kMaxGroups) + " groups");
+            budget_.refuse("An aggregation may have at most " + std::to_string(kMaxGroups) + " groups");
         budget_.hold(bytes_of(key_));
         states.reserve(grouping_.reducers.size());
         for (const Reducer& reducer : grouping_.reducers)

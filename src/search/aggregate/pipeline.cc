@@ -47,7 +47,7 @@ class ResultBuilder {
         const uint64_t before = rows_.bytes();
         rows_.add(properties_);
         budget_.hold(rows_.bytes() - before);
-        budget_.spend(rows_.bytes() - before);
+        budget_.touch(rows_.bytes() - before);
     }
 
     ResultRows finish(uint64_t total) {

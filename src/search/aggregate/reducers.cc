@@ -22,7 +22,7 @@ constexpr uint64_t kHashSeed = 0;  // all nodes must use the same
 
 /// Reads a count, and calls `read_one` so often.
 void read_each(WireReader& in, Budget& budget, const auto& read_one) {
-    for (uint64_t left = in.varint(in.left()); left > 0 && in.ok() && budget.spend(); --left) read_one();
+    for (uint64_t left = in.varint(in.left()); left > 0 && in.ok() && budget.touch(); --left) read_one();
 }
 
 /// Visits the elements of a list, or else the value itself.

@@ -36,7 +36,7 @@ class Sorter final : public Collector {
         out.varint(total_);
         out.varint(rows_.size());
         for (const Row& row : rows_) {
-            if (!budget_.spend(row.bytes())) return;
+            if (!budget_.touch(row.bytes())) return;
             out.string(row.order);
             for (const Value& value : row.values) write_value(out, value);
         }
@@ -55,7 +55,7 @@ class Sorter final : public Collector {
     uint64_t total() const override { return total_; }
 
     void drain(const std::function<void(Row&)>& take) override {
-        for (uint64_t rank = 0; !rows_.empty() && budget_.spend(); ++rank) {
+        for (uint64_t rank = 0; !rows_.empty() && budget_.touch(); ++rank) {
             Row row = take_out(rows_.begin());
             row.order = order_of_rank(rank);
             if (rank >= sorting_.offset) take(row);
@@ -69,7 +69,7 @@ class Sorter final : public Collector {
 
     void keep(Row& row) {
         const uint64_t bytes = row.bytes();
-        if (!budget_.spend(bytes)) return;
+        if (!budget_.touch(bytes)) return;
         if (rows_.size() == sorting_.offset + sorting_.count) {
             if (rows_.empty() || !rows_.key_comp()(row, *rows_.rbegin())) return;
             take_out(std::prev(rows_.end()));

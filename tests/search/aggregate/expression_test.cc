@@ -29,7 +29,8 @@ std::string result_of(std::string_view expression, std::string_view text = "Hell
         return fail(ErrorKind::invalid, "ERR no such property");
     });
     if (!parsed) return parsed.error().message;
-    Budget budget({}, max_bytes);
+    const QueryWatch no_watch;
+    Budget budget(no_watch, max_bytes);
     const Value value = evaluate(*parsed, {"", {Value(6), Value(7), Value(), Value(text)}}, budget);
     return budget.ok() ? shown(value) : budget.status().error().message;
 }

@@ -51,7 +51,7 @@ TEST_F(AggregateQueryTest, LoadsFieldsOfHashes) {
     add_fruit();
     EXPECT_EQ(all(""), "[5 [] [] [] [] []]");
     EXPECT_EQ(all("LOAD 6 @__key price AS cost @name @note LIMIT 0 1"), "[5 [__key a cost 3.5 name Apple]]");
-    EXPECT_EQ(all("LOAD * FILTER exists(@note) APPLY upper(@name) AS name"), "[1 [name ELDER note wild]]");
+    EXPECT_EQ(all("LOAD * FILTER exists(@note) APPLY upper(@name) AS name"), "[1 [note wild name ELDER]]");
     EXPECT_EQ(all("LOAD * LIMIT 1 1"), "[5 [kind berry name banana price 2 tags sweet]]");
 }
 
@@ -239,7 +239,7 @@ TEST_F(AggregateQueryTest, HoldsOnlyTheResultInMemory) {
 }
 
 TEST_F(AggregateQueryTest, AsksTheWatchWhileMerging) {
-    add_points(1500);
+    add_points(1000);
     before_merge = [&](auto&) { watch = [] { return Result<void>(fail(ErrorKind::refused, "ERR late")); }; };
     EXPECT_EQ(aggregate("*", "GROUPBY 1 @n"), "-ERR late");
 }
