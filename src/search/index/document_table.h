@@ -6,9 +6,9 @@
 #pragma once
 
 #include <array>
-#include <compare>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -74,6 +74,14 @@ class DocumentTable {
     const DocumentRecord& operator[](DocumentNumber number) const { return *records_[number]; }
     /// Returns null unless the number still belongs to a well-formed document that had it in that version.
     const DocumentRecord* survivor(DocumentNumber number, uint64_t version) const;
+    /// For a loop over the records of `numbers` that is at `place`.
+    [[gnu::always_inline]] void prefetch(std::span<const DocumentNumber> numbers, size_t place) const {
+        constexpr size_t kAhead = 6, kLine = 64;
+        if (place + 2 * kAhead >= numbers.size()) return;
+        __builtin_prefetch(&records_[numbers[place + 2 * kAhead]]);
+        const auto* const record = reinterpret_cast<const char*>(records_[numbers[place + kAhead]]);
+        for (size_t line = 0; line < 3; ++line) __builtin_prefetch(record + line * kLine);
+    }
     ShardId shard_of(DocumentNumber number) const { return shards_[number]; }
     WordCounts words_of(DocumentNumber number) const { return words_[number]; }
     /// The value of SCORE_FIELD, or else the index's SCORE.

@@ -81,7 +81,7 @@ DocumentNumber IndexContents::put(const DocumentName& name, std::optional<Docume
     if (!known || documents_[number].texts_hash != analyzed.texts_hash) {
         if (known) terms_.remove(number, documents_[number].forward_list());
         std::string list;
-        list.reserve(2 * analyzed.terms.sizes.size());
+        list.reserve(3 * (analyzed.terms.sizes.size() + analyzed.terms.sections.size()));
         const WordCounts words = terms_.add(number, analyzed.terms, list);
         const DocumentTable::Texts texts{analyzed.texts_hash, analyzed.sort_texts, list, words};
         if (known)

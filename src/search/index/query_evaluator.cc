@@ -152,11 +152,14 @@ FoundSet QueryEvaluator::all_of(NodeMatches& matches, const DocumentSet& within)
 DocumentSet QueryEvaluator::near_each_other(const NodeMatches& matches, const DocumentSet& candidates) {
     WordPositions positions(matches, false, budget_);
     const uint32_t slop = matches.node->slop.value_or(UINT32_MAX);
-    return candidates.filtered([&](DocumentNumber number) {
-        if (!budget_.ok()) return false;
-        positions.read(contents_.documents()[number].forward_list());
-        return positions.lie_within(slop, matches.node->is_in_order);
-    });
+    const std::vector<DocumentNumber> numbers = candidates.list();
+    std::vector<DocumentNumber> near;
+    for (size_t i = 0; i < numbers.size() && budget_.ok(); ++i) {
+        contents_.documents().prefetch(numbers, i);
+        positions.read(contents_.documents()[numbers[i]].forward_list());
+        if (positions.lie_within(slop, matches.node->is_in_order)) near.push_back(numbers[i]);
+    }
+    return DocumentSet(near);
 }
 
 FoundSet QueryEvaluator::any_of(NodeMatches& matches, const DocumentSet& within) {

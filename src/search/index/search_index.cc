@@ -150,7 +150,7 @@ bool SearchIndex::load_graphs(const std::function<bool(std::span<char>)>& read) 
     const auto vectors = contents_->vectors();
     if (std::ranges::all_of(vectors, [&](const auto& field) { return !field || field->load(read); }))
         return true;
-    // No document has claimed a vector yet, so this empties the graphs that did load.
+    // No document has claimed a vector yet, so this drops all from the graphs that did load.
     end_loading();
     return false;
 }

@@ -15,8 +15,8 @@ namespace term_index_cc {
 
 /// Keeps sums of word counts finite, whatever the weights are.
 constexpr double kMaxWordCount = 1e9;
-/// The buffers for counting are freed after a document with more distinct terms.
-constexpr size_t kMaxKeptTallies = 4096;
+/// The buffers for counting are freed after a document with more terms.
+constexpr size_t kMaxKeptTerms = 4096;
 
 uint64_t own_bytes(const IndexTerm& term) {
     return allocation_size(sizeof(IndexTerm) + term.text_size + term.stem_size);
@@ -25,6 +25,17 @@ uint64_t own_bytes(const IndexTerm& term) {
 uint64_t repeats_bytes(const Postings& postings) {
     if (!postings.repeats) return 0;
     return allocation_size(sizeof(*postings.repeats)) + bytes_of_column(*postings.repeats);
+}
+
+void append_section(std::string& list, FieldNumber field, std::span<const uint32_t> entries) {
+    uint32_t all_bits = 1;
+    for (const uint32_t entry : entries) all_bits |= entry;
+    const auto width = static_cast<unsigned>(std::bit_width(all_bits) + 7) / 8;
+    append_varint(list, field);
+    append_varint(list, entries.size());
+    append_varint(list, width);
+    for (const uint32_t entry : entries)
+        for (unsigned byte = 0; byte < width; ++byte) list.push_back(static_cast<char>(entry >> (8 * byte)));
 }
 
 void destroy(IndexTerm* term) {
@@ -158,17 +169,17 @@ WordCounts TermIndex::add(DocumentNumber document, const DocumentTerms& terms, s
     const char* text = terms.text.data();
     double all = 0, most_frequent = 0;
     for (const auto [field, count] : terms.sections) {
-        append_varint(list, field);
-        append_varint(list, count);
         for (const uint32_t* const end = size + count; size != end; ++size) {
             if (*size == DocumentTerms::kEndOfValue) {
-                list.push_back('\0');
+                field_entries_.push_back(0);
                 continue;
             }
             IndexTerm& term = find_or_make(field, {std::exchange(text, text + *size), *size});
-            append_varint(list, uint64_t{term.number} + 1);
+            field_entries_.push_back(term.number + 1);
             if (tally_of(term).in_field++ == 0) field_terms_.push_back(&term);
         }
+        append_section(list, field, field_entries_);
+        field_entries_.clear();
         const FieldSpec& spec = definition_.fields[field];
         for (IndexTerm* term : field_terms_) {
             Tally& tally = tallies_[term->place];
@@ -182,7 +193,8 @@ WordCounts TermIndex::add(DocumentNumber document, const DocumentTerms& terms, s
         field_terms_.clear();
     }
     tallies_.clear();
-    if (tallies_.capacity() > kMaxKeptTallies) {
+    if (terms.sizes.size() > kMaxKeptTerms) {
+        field_entries_.shrink_to_fit();
         tallies_.shrink_to_fit();
         field_terms_.shrink_to_fit();
     }

@@ -4,7 +4,10 @@
 // the order of the text, so the list also gives their positions:
 //
 //   list      section...
-//   section   [field][count][term number + 1]...    all varints; a 0 ends each value of the field
+//   section   [field][count][width][entry]...    varints, but each entry has `width` bytes
+//   entry     the term's number + 1, or 0 for the end of one of the field's values
+//
+// Entries of one width take a little more room than varints, but phrases are checked twice as fast.
 //
 // Thread rule: a value.
 #pragma once
@@ -16,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes/coding.h"
 #include "base/bytes/varint.h"
 #include "search/index/btree.h"
 #include "search/index/dense_numbers.h"
@@ -72,11 +76,15 @@ void for_each_in_forward_list(std::string_view list, auto&& visit) {
     uint64_t position = 0;
     for (const char* at = list.data(); at != list.data() + list.size();) {
         const auto field = static_cast<FieldNumber>(read_varint(at));
-        for (uint64_t left = read_varint(at); left > 0; --left) {
-            if (const uint64_t entry = read_varint(at); entry == 0)
+        const uint64_t count = read_varint(at), width = read_varint(at);
+        const uint64_t unused_bits = 32 - 8 * width;
+        for (const char* const end = at + count * width; at != end;) {
+            // This loads the four bytes that end with the entry. The section's head has at least three.
+            at += width;
+            if (const uint32_t entry = load_le<uint32_t>(at - 4) >> unused_bits; entry == 0)
                 position += kValueGap;
             else
-                visit(field, static_cast<TermNumber>(entry - 1), position++);
+                visit(field, entry - 1, position++);
         }
     }
 }
@@ -159,6 +167,7 @@ class TermIndex {
     uint64_t term_bytes_ = 0, posting_count_ = 0;
     std::vector<Tally> tallies_;
     std::vector<IndexTerm*> field_terms_;
+    std::vector<uint32_t> field_entries_;
 };
 
 }  // namespace torc

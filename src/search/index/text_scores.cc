@@ -62,9 +62,9 @@ class Scoring {
     void add_word(const NodeMatches& matches, Documents documents, double weight, std::span<double> sums) {
         if (frequencies_.size() < documents.size()) frequencies_.resize(documents.size());
         for (std::span<const WordVariant> rest = matches.variants; !rest.empty() && budget_.ok();) {
-            size_t size = 0;
-            for (; size < rest.size() && rest[size].group == rest[0].group; ++size)
-                count_occurrences(*rest[size].postings, documents);
+            size_t size = 1;
+            while (size < rest.size() && rest[size].group == rest[0].group) ++size;
+            count_occurrences(rest.first(size), documents);
             if (!touched_.empty()) {
                 const uint32_t with_word =
                     size == matches.variants.size()
@@ -76,28 +76,50 @@ class Scoring {
         }
     }
 
-    void count_occurrences(const Postings& postings, Documents documents) {
-        auto weight = static_cast<float>(contents_.definition().fields[postings.field].weight);
-        if (!(weight > 0) ||
-            !budget_.spend(8 + std::min<size_t>(postings.documents.size(), documents.size())))
-            return;
-        postings.documents.find_in(documents, places_);
-        if (places_.empty()) return;
-        if (touched_.empty()) {
-            touched_.swap(places_);
-            for (const uint32_t place : touched_) frequencies_[place] = weight;
-        } else {
+    /// Calls visit(set, frequency). A document's frequency is the sum over the sets that have it.
+    void for_each_set(std::span<const WordVariant> group, const auto& visit) {
+        for (const WordVariant& variant : group) {
+            const Postings& postings = *variant.postings;
+            auto weight = static_cast<float>(contents_.definition().fields[postings.field].weight);
+            if (!(weight > 0) || !budget_.spend(8 + postings.documents.size() / 2)) continue;
+            visit(postings.documents, weight);
+            for (size_t bit = 0; postings.repeats && bit < postings.repeats->size(); ++bit, weight *= 2)
+                visit((*postings.repeats)[bit], weight);
+        }
+    }
+
+    /// Sets `frequencies_` and `touched_`.
+    void count_occurrences(std::span<const WordVariant> group, Documents documents) {
+        uint64_t postings = 0;
+        for (const WordVariant& variant : group) postings += variant.postings->documents.size();
+        if (32 * postings >= table_.end() && 16 * documents.size() >= postings && documents.size() >= 64)
+            return count_common_word(group, documents);
+        for_each_set(group, [&](const DocumentSet& set, float weight) {
+            set.find_in(documents, places_);
             for (const uint32_t place : places_) {
                 if (frequencies_[place] == 0) touched_.push_back(place);
                 frequencies_[place] += weight;
             }
+        });
+    }
+
+    /// Counts for all documents of the index, which spares the unpredictable branches of an intersection.
+    void count_common_word(std::span<const WordVariant> group, Documents documents) {
+        by_number_.assign(table_.end(), 0);
+        for_each_set(group, [counts = by_number_.data()](const DocumentSet& set, float weight) {
+            set.visit_while([&](DocumentNumber number) {
+                counts[number] += weight;
+                return true;
+            });
+        });
+        touched_.resize(documents.size());
+        size_t count = 0;
+        for (uint32_t place = 0; place < documents.size(); ++place) {
+            frequencies_[place] = by_number_[documents[place]];
+            touched_[count] = place;
+            count += frequencies_[place] > 0 ? 1 : 0;
         }
-        if (!postings.repeats) return;
-        for (const DocumentSet& with_bit : *postings.repeats) {
-            with_bit.find_in(documents, places_);
-            for (const uint32_t place : places_) frequencies_[place] += weight;
-            weight *= 2;
-        }
+        touched_.resize(count);
     }
 
     /// The inverse document frequency.
@@ -133,6 +155,7 @@ class Scoring {
     QueryBudget& budget_;
     std::vector<float> frequencies_;  // of the group at hand, by place; 0 except at `touched_`
     std::vector<uint32_t> touched_, places_;
+    std::vector<float> by_number_;
 };
 
 void divide_by_spread(const DocumentTable& table, const NodeMatches& root, Documents documents,
@@ -142,6 +165,7 @@ void divide_by_spread(const DocumentTable& table, const NodeMatches& root, Docum
     if (parent->children.empty()) return;
     WordPositions positions(*parent, true, budget);
     for (size_t i = 0; i < documents.size() && budget.ok(); ++i) {
+        table.prefetch(documents, i);
         if (scores[i] == 0) continue;
         positions.read(table[documents[i]].forward_list());
         scores[i] /= positions.spread();

@@ -130,7 +130,7 @@ class SearchQuery final : public IndexQuery {
         for (const std::string_view part : parts) {
             WireReader in(part);
             total += in.varint(kMaxPartTotal);
-            skipped += in.varint(parts.size() == 1 ? request_.offset : 0);
+            skipped += in.varint(request_.offset - skipped);
             for (uint64_t left = in.varint(part.size()); left > 0 && in.ok(); --left) {
                 if (!budget.hold(sizeof(Row)) || !budget.spend(16)) return budget.status();
                 rows.push_back(read_row(in));
