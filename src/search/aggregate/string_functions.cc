@@ -72,7 +72,9 @@ Result<Value> format(FunctionArguments arguments) {
     std::string text;
     size_t next = 1;
     for (size_t i = 0; i < pattern.size(); ++i) {
-        if (pattern[i] != '%' || pattern[++i] == '%') {
+        const bool is_specifier = pattern[i] == '%';
+        if (is_specifier) ++i;
+        if (!is_specifier || pattern[i] == '%') {
             text += pattern[i];
         } else if (pattern[i] != 's') {
             return fail(ErrorKind::invalid, "ERR format() knows only %s and %%");
