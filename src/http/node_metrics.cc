@@ -11,6 +11,7 @@
 #include "commands/cluster_view.h"
 #include "commands/diagnostics.h"
 #include "commands/node_view.h"
+#include "commands/search/search_report.h"
 #include "http/metric_text.h"
 
 namespace torc {
@@ -233,6 +234,30 @@ constexpr MetricRow<ClusterSource> kClusterRows[] = {
     {"torc_tombstones", Kind::gauge, "Tombstones of deleted keys that are not purged yet.",
      [](const ClusterSource& from) { return as_double(from.figures.tombstones); }},
 };
+
+constexpr MetricRow<SearchFacts> kSearchRows[] = {
+    {"torc_search_indexes", Kind::gauge, "Search indexes.",
+     [](const SearchFacts& from) { return as_double(from.indexes.size()); }},
+    {"torc_search_backlog_keys", Kind::gauge, "Keys that have changed, and wait to be indexed.",
+     [](const SearchFacts& from) { return as_double(from.backlog_keys); }},
+    {"torc_search_unreadable_keys", Kind::gauge, "Keys that can't be read for indexing, and make queries fail.",
+     [](const SearchFacts& from) { return as_double(from.unreadable_keys); }},
+    {"torc_search_cursors", Kind::gauge, "Open cursors of FT.AGGREGATE.",
+     [](const SearchFacts& from) { return as_double(from.cursors); }},
+    {"torc_search_cursor_bytes", Kind::gauge, "Memory of the open cursors.",
+     [](const SearchFacts& from) { return as_double(from.cursor_bytes); }},
+};
+
+constexpr MetricRow<SearchFacts::Index> kSearchIndexRows[] = {
+    {"torc_search_index_documents", Kind::gauge, "Documents in this node's copy of a search index.",
+     [](const SearchFacts::Index& from) { return as_double(from.documents); }},
+    {"torc_search_index_bytes", Kind::gauge, "Memory of this node's copy of a search index.",
+     [](const SearchFacts::Index& from) { return as_double(from.bytes); }},
+    {"torc_search_index_unlinked_vectors", Kind::gauge, "Vectors that queries scan until they are in the graph.",
+     [](const SearchFacts::Index& from) { return as_double(from.unlinked_vectors); }},
+    {"torc_search_index_built_ratio", Kind::gauge, "Below 1 while a search index is being built.",
+     [](const SearchFacts::Index& from) { return from.indexed_share; }},
+};
 // clang-format on
 
 template <class Source>
@@ -280,6 +305,16 @@ void write_databases(const MetricSource& from, MetricText& out) {
     if (databases.empty()) out.value(0, {{"db", "0"}});
     for (const DatabaseFacts& database : databases)
         out.value(as_double(database.expires), {{"db", std::to_string(database.db)}});
+}
+
+void write_search(const SearchFacts& facts, MetricText& out) {
+    write_rows<SearchFacts>(kSearchRows, facts, out);
+    if (facts.indexes.empty()) return;
+    for (const MetricRow<SearchFacts::Index>& row : kSearchIndexRows) {
+        out.begin(row.name, row.kind, row.help);
+        for (const SearchFacts::Index& index : facts.indexes)
+            out.value(row.read(index), {{"index", shown_index_name(index.name)}});
+    }
 }
 
 void write_commands(const MetricSource& from, MetricText& out) {
@@ -412,6 +447,7 @@ std::string node_metrics(NodeView& node, std::string_view why_not_ready, bool ea
     write_rows<MetricSource>(kNodeRows, from, out);
     write_tls(from, out);
     write_databases(from, out);
+    write_search(search_facts_of(node), out);
     write_commands(from, out);
     write_durations(from, out);
     write_errors(from, out);

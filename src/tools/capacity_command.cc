@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
+#include <optional>
 
 #include "base/types.h"
 #include "tools/command.h"
@@ -13,6 +14,7 @@
 #include "tools/imagined_data.h"
 #include "tools/quantity_arguments.h"
 #include "tools/scaling/cluster_size.h"
+#include "tools/search_memory.h"
 #include "tools/server_options.h"
 #include "tools/trial_server.h"
 
@@ -23,6 +25,7 @@ struct CapacityOptions {
     Demand demand;
     std::string file, from, user, server;
     std::vector<ImaginedKeys> imagined;
+    std::optional<uint64_t> search_bytes;
     bool json = false;
     ServerOptions source;
 };
@@ -46,6 +49,8 @@ Result<void> set_option(CapacityOptions& options, const std::string& name, const
     if (name == "--io-threads") return set_argument(demand.io_threads, number_argument(name, value, 1, 64));
     if (name == "--node-memory") return set_argument(demand.node_memory, size_argument(name, value, 1));
     if (name == "--node-disk") return set_argument(demand.node_disk, size_argument(name, value, 1));
+    if (name == "--search-memory")
+        return set_argument(options.search_bytes.emplace(), size_argument(name, value, 0));
     if (name == "--growth") return set_argument(demand.growth, percent_argument(name, value, 1e6));
     if (name == "--in-memory") return set_argument(demand.in_memory, percent_argument(name, value, 100));
     if (name == "--hot-slot") return set_argument(demand.hot_slot, percent_argument(name, value, 100));
@@ -67,8 +72,9 @@ Result<CapacityOptions> parse_capacity_options(const std::vector<std::string>& a
     line.option("--from", options.from);
     line.option("--user", options.user);
     line.option("--server", options.server);
-    for (const char* name : {"--reads", "--writes", "--node-rate", "--node-memory", "--node-disk", "--growth",
-                             "--in-memory", "--hot-slot", "--io-threads", "--replicas", "--keys"})
+    for (const char* name :
+         {"--reads", "--writes", "--node-rate", "--node-memory", "--node-disk", "--growth", "--in-memory",
+          "--hot-slot", "--io-threads", "--replicas", "--search-memory", "--keys"})
         line.option(name,
                     [&options, name](const std::string& value) { return set_option(options, name, value); });
     options.source.add_to(line);
@@ -86,6 +92,20 @@ Result<CapacityOptions> parse_capacity_options(const std::vector<std::string>& a
     return options;
 }
 
+Result<CommandPipe> connect_to_source(const CapacityOptions& options) {
+    const auto address = options.source.address(options.from);
+    if (!address) return fail(address.error());
+    return connect_as(options.user, *address);
+}
+
+Result<double> measure_search(const CapacityOptions& options) {
+    if (options.search_bytes || options.from.empty())
+        return static_cast<double>(options.search_bytes.value_or(0));
+    auto server = connect_to_source(options);
+    if (!server) return fail(server.error());
+    return search_memory_of(*server);
+}
+
 Result<std::vector<DataSample>> take_samples(const CapacityOptions& options) {
     std::vector<DataSample> samples;
     if (!options.file.empty()) {
@@ -93,9 +113,7 @@ Result<std::vector<DataSample>> take_samples(const CapacityOptions& options) {
         if (!sample) return fail(sample.error());
         samples.push_back(std::move(*sample));
     } else if (!options.from.empty()) {
-        const auto address = options.source.address(options.from);
-        if (!address) return fail(address.error());
-        auto server = connect_as(options.user, *address);
+        auto server = connect_to_source(options);
         if (!server) return fail(server.error());
         return sample_server(*server);
     } else {
@@ -111,6 +129,8 @@ Result<std::vector<DataSample>> take_samples(const CapacityOptions& options) {
 }
 
 Result<DataSize> measure_all(const CapacityOptions& options) {
+    const auto search_bytes = measure_search(options);
+    if (!search_bytes) return fail(search_bytes.error());
     const auto samples = take_samples(options);
     if (!samples) return fail(samples.error());
     const auto server = TrialServer::start(options.server, options.demand.cluster);
@@ -118,6 +138,7 @@ Result<DataSize> measure_all(const CapacityOptions& options) {
     const auto empty = (*server)->use();
     if (!empty) return fail(empty.error());
     DataSize size;
+    size.search_bytes = *search_bytes;
     size.process_bytes = static_cast<double>(empty->resident_bytes);
     std::vector<double> bytes_by_slot(kSlots);
     for (const DataSample& sample : *samples) {
@@ -171,6 +192,9 @@ int run_capacity(const std::vector<std::string>& arguments) {
          "for one idle node that holds all current data; size machines by memory_per_node"},
         {"disk", disk_of(*data, options->demand.in_memory), Unit::bytes,
          "for one node that holds all current data, before any overwrites"}};
+    if (data->search_bytes != 0)
+        figures.push_back({"search_memory", data->search_bytes, Unit::bytes,
+                           "for one copy of the search indexes; the other figures include it"});
     const ClusterSize size = size_cluster(*data, options->demand);
     figures.insert(figures.end(), size.figures.begin(), size.figures.end());
     print(figures, options->json);

@@ -53,7 +53,7 @@ diagnoses, backs up and restores running servers, and sizes, scales and verifies
                            that you describe. Options:
                            [--replicas 3] [--reads PER_SECOND] [--writes PER_SECOND] [--growth PERCENT]
                            [--in-memory PERCENT] [--node-memory SIZE] [--node-disk SIZE] [--node-rate PER_SECOND]
-                           [--hot-slot PERCENT] [--io-threads 8] [--single] [--json]
+                           [--hot-slot PERCENT] [--search-memory SIZE] [--io-threads 8] [--single] [--json]
   torc autoscale FILE [--dry-run]
                            watch a cluster, and start and stop machines by the rules and commands in FILE
   torc drain [HOST:PORT] [--user NAME] [--finish]

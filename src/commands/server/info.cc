@@ -22,6 +22,7 @@
 #include "commands/followers.h"
 #include "commands/following.h"
 #include "commands/node_view.h"
+#include "commands/search/search_report.h"
 #include "commands/server/built_in_modules.h"
 #include "commands/server/info_doctor.h"
 #include "commands/server/info_keyspace.h"
@@ -107,8 +108,9 @@ void clients(const InfoSource& from, InfoText& out) {
 
 void memory(const InfoSource& from, InfoText& out) {
     const MemoryFacts& memory = from.facts.memory;
-    const uint64_t overhead =
-        memory.startup + memory.index_bytes + from.facts.clients.memory_bytes + memory.log_buffer_bytes;
+    const uint64_t search_bytes = search_bytes_of(from.node);
+    const uint64_t overhead = memory.startup + memory.index_bytes + from.facts.clients.memory_bytes +
+                              memory.log_buffer_bytes + search_bytes;
     const uint64_t dataset = memory.used > overhead ? memory.used - overhead : 0;
     const uint64_t beyond_startup = memory.used > memory.startup ? memory.used - memory.startup : 0;
     out.section("Memory");
@@ -135,6 +137,7 @@ void memory(const InfoSource& from, InfoText& out) {
     out.bytes("used_memory_vm_total", scripts.script_memory + scripts.function_memory);
     out.field("used_memory_functions", scripts.function_bytes);
     out.bytes("used_memory_scripts", scripts.script_bytes + scripts.function_bytes);
+    out.bytes("used_memory_search", search_bytes);
     out.bytes("maxmemory", static_cast<uint64_t>(from.node.config().live.configured_maxmemory_bytes.load()));
     out.field("maxmemory_effective", static_cast<uint64_t>(from.node.config().live.maxmemory_bytes.load()));
     out.field("maxmemory_policy", from.node.config().text("maxmemory-policy"));
@@ -425,6 +428,39 @@ void tls(const InfoSource& from, InfoText& out) {
     out.field("tls_last_reload_status", facts.is_reload_failing ? "err" : "ok");
 }
 
+/// Percent-encodes the characters by which readers of INFO find sections, fields and their parts.
+std::string index_name_for_info(std::string_view name) {
+    std::string text;
+    for (const char c : shown_index_name(name)) {
+        if (std::string_view("%#:,=").contains(c))
+            text += fmt::format("%{:02X}", static_cast<uint8_t>(c));
+        else
+            text += c;
+    }
+    return text;
+}
+
+/// The first two fields have the names that they have in Redis.
+void search(const InfoSource& from, InfoText& out) {
+    using Index = SearchFacts::Index;
+    const SearchFacts facts = search_facts_of(from.node);
+    out.section("Search");
+    out.field("search_number_of_indexes", facts.indexes.size());
+    out.bytes("search_used_memory_indexes", sum_over_indexes(facts, &Index::bytes));
+    out.field("search_documents", sum_over_indexes(facts, &Index::documents));
+    out.field("search_backlog_keys", facts.backlog_keys);
+    out.field("search_unreadable_keys", facts.unreadable_keys);
+    out.field("search_cursors", facts.cursors);
+    out.field("search_cursor_bytes", facts.cursor_bytes);
+    for (size_t i = 0; i < facts.indexes.size(); ++i) {
+        const Index& index = facts.indexes[i];
+        out.field(fmt::format("search_index{}", i),
+                  "name={},documents={},bytes={},unlinked_vectors={},built_percent={:.0f}",
+                  index_name_for_info(index.name), index.documents, index.bytes, index.unlinked_vectors,
+                  std::floor(index.indexed_share * 100));
+    }
+}
+
 void modules(const InfoSource&, InfoText& out) {
     out.section("Modules");
     for (const BuiltInModule& module : kBuiltInModules)
@@ -537,6 +573,7 @@ constexpr Section kSections[] = {
     {"torc", true, true, torc_section},
     {"tls", true, true, tls},
     {"modules", true, true, modules},
+    {"search", true, true, search},
     {"commandstats", false, true, commandstats},
     {"errorstats", true, true, errorstats},
     {"latencystats", false, true, latencystats},

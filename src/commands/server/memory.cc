@@ -5,6 +5,7 @@
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
+#include "commands/search/search_report.h"
 #include "commands/server/reply_field.h"
 #include "resp/number.h"
 #include "types/large_string.h"
@@ -32,8 +33,8 @@ double ratio(uint64_t part, uint64_t whole) {
 void stats(Call& call) {
     const NodeFacts facts = call.node.facts();
     const MemoryFacts& memory = facts.memory;
-    const uint64_t overhead =
-        memory.startup + memory.index_bytes + facts.clients.memory_bytes + memory.log_buffer_bytes;
+    const uint64_t overhead = memory.startup + memory.index_bytes + facts.clients.memory_bytes +
+                              memory.log_buffer_bytes + search_bytes_of(call.node);
     const uint64_t dataset = memory.used > overhead ? memory.used - overhead : 0;
     const uint64_t beyond_startup = memory.used > memory.startup ? memory.used - memory.startup : 0;
     FieldMap out(call.reply);

@@ -15,6 +15,9 @@ function fieldsOf(info) {
   return Object.fromEntries(lines.map((line) => [line.slice(0, line.indexOf(":")), line.slice(line.indexOf(":") + 1)]));
 }
 
+/** The value of a line such as `a=1,b=2` as fields. */
+const partsOf = (line) => Object.fromEntries(line.split(",").map((part) => part.split("=")));
+
 /** Of each node the slots it holds: [first, last, whether it comes first there]. */
 function slotsByNode(shards) {
   const held = new Map();
@@ -140,7 +143,7 @@ function groupsOf(nodes) {
   const groups = new Map();
   for (const { info } of nodes)
     for (const [name, line] of Object.entries(info).filter(([name]) => name.startsWith("group_"))) {
-      const group = Object.fromEntries(line.split(",").map((field) => field.split("=")));
+      const group = partsOf(line);
       if (group.role === "leader" || !groups.has(name)) groups.set(name, { ...group, name: name.slice("group_".length) });
     }
   return [...groups.values()];
@@ -163,6 +166,29 @@ function showGroups(nodes) {
     [group.name, cluster.names.get(group.leader) ?? group.leader, group.term, count(group.committed), count(group.lag)]);
   const columns = [["Group", ""], ["Leader", ""], ["Term", ""], ["Committed", "number"], ["Lag", "number"]];
   place("group-list").replaceChildren(...(rows.length ? [table(columns, rows)] : []));
+}
+
+function indexStateOf(index) {
+  if (Number(index.built_percent) < 100) return `${index.built_percent} % built`;
+  return Number(index.unlinked_vectors) ? `linking ${count(index.unlinked_vectors)} vectors` : "ready";
+}
+
+/** Each node has a row for its copy of each index. */
+function showIndexes(nodes) {
+  const copies = nodes.flatMap(({ node, info }) => Object.entries(info)
+    .filter(([field]) => /^search_index\d+$/.test(field)).map(([, line]) => ({ node, index: partsOf(line) })));
+  place("indexes").hidden = !copies.length;
+  copies.sort((a, b) => a.index.name.localeCompare(b.index.name, "en"));
+  const rows = copies.map(({ node, index }) => [decodeURIComponent(index.name), node.client,
+    `${count(index.documents)} documents`, bytes(index.bytes), indexStateOf(index)]);
+  const columns = [["Index", "foreign"], ["Node", ""], ["Size", "number"], ["Memory", "number"], ["State", ""]];
+  place("index-list").replaceChildren(table(columns, rows, "wide"));
+  const sentences = (field, says) => nodes.filter(({ info }) => Number(info[field]))
+    .map(({ node, info }) => `${node.client} has ${count(info[field])} ${says}.`);
+  const unreadable = sentences("search_unreadable_keys", "unreadable keys, which make queries fail");
+  const waiting = sentences("search_backlog_keys", "changed keys to index");
+  place("indexes-backlog").className = unreadable.length ? "bad" : "";
+  place("indexes-backlog").textContent = [...unreadable, ...waiting].join(" ") || "No changed key waits to be indexed.";
 }
 
 function showSlow(nodes) {
@@ -213,6 +239,7 @@ async function refresh() {
   if (ring) showWork(ring, nodes, live);
   place("hit-rate").textContent = `Hit rate since the start: ${hitRate(live.map(({ info }) => info))}.`;
   showGroups(live);
+  showIndexes(live);
   showSlow(answered);
   showState(nodes);
   if (!members && problem && !problem.includes("cluster support disabled")) place("state").textContent = problem;

@@ -10,6 +10,7 @@ namespace {
 
 /// The allocator's overhead, from partly filled pages. The index has more of it, since its arrays grow.
 constexpr double kRecordSlack = 1.05, kIndexSlack = 1.4;
+constexpr double kSearchSlack = 1.15;
 constexpr double kExpiryBytes = 25;  // of a key in its shard's timing wheel
 /// A key's version grows by this much once other nodes have coordinated writes to it.
 constexpr double kLaterVersionBytes = 32;
@@ -78,13 +79,15 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     Load load;
     load.share = share_of_fullest(share_of_largest_slot(data), copies, left);
     DataSize held = data;
-    for (double* part : {&held.keys, &held.expiring_keys, &held.records, &held.record_bytes,
-                         &held.index_bytes, &held.log_bytes, &held.table_bytes, &held.table_index_bytes})
+    for (double* part :
+         {&held.keys, &held.expiring_keys, &held.records, &held.record_bytes, &held.index_bytes,
+          &held.log_bytes, &held.table_bytes, &held.table_index_bytes, &held.search_bytes})
         *part *= load.share * (1 + demand.growth);
     load.maxmemory = maxmemory_of(held, demand);
     load.memory = machine_memory_for(load.maxmemory);
     load.disk = kSpace * (held.log_bytes + kHintBytes * held.records) * share_in_log(demand.in_memory) +
                 tables_of(held, demand.in_memory) + 4 * kSegmentBytes + kReserveBytes;
+    load.disk += 2 * held.search_bytes;  // at most that for the saved vector graphs and their next versions
     const double value = data.keys == 0 ? 0 : data.value_bytes / data.keys;
     const double writes = demand.writes * share_of_fullest(demand.hot_slot, copies, left);
     load.commands = demand.reads * share_of_fullest(demand.hot_slot, quorum, left) + writes;
@@ -147,7 +150,7 @@ std::string why_none_suffice(const DataSize& data, const Demand& demand, unsigne
 double memory_of(const DataSize& data, double in_memory) {
     return data.process_bytes + data.record_bytes * kRecordSlack * in_memory +
            (data.index_bytes * kIndexSlack + data.expiring_keys * kExpiryBytes) * share_in_log(in_memory) +
-           (in_memory == 1 ? 0 : data.table_index_bytes);
+           (in_memory == 1 ? 0 : data.table_index_bytes) + data.search_bytes * kSearchSlack;
 }
 
 double disk_of(const DataSize& data, double in_memory) {
@@ -176,18 +179,21 @@ ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
     const std::string cold = demand.in_memory == 1 ? ""
                                                    : fmt::format("; {:.0f} % of the values are left on disk",
                                                                  100 - demand.in_memory * 100);
+    const bool has_search = data.search_bytes != 0;
+    const char* const disk =
+        demand.in_memory == 1
+            ? "twice the live data, which is compaction's limit for the log, plus four segments of 64 MB"
+            : "compressed tables, twice the log of hot and recently written keys, and four segments of 64 MB";
     ClusterSize size{nodes, {}};
     size.figures = {
         {"nodes", static_cast<double>(nodes), Unit::count, why_so_many(data, demand, nodes, min_nodes)},
         {"memory_per_node", load.memory, Unit::bytes,
          "for the machine or container: maxmemory_per_node, fragmentation, the log's buffers and the kernel"},
         {"maxmemory_per_node", load.maxmemory, Unit::bytes,
-         fmt::format("{}{}: records, index and buffers{}", part, grown, cold)},
+         fmt::format("{}{}: records, index{} and buffers{}", part, grown,
+                     has_search ? ", search indexes" : "", cold)},
         {"disk_per_node", load.disk, Unit::bytes,
-         demand.in_memory == 1
-             ? "twice the live data, which is compaction's limit for the log, plus four segments of 64 MB"
-             : "compressed tables, twice the log of hot and recently written keys, and four segments of 64 "
-               "MB"},
+         fmt::format("{}{}", disk, has_search ? "; and room for saved vector graphs" : "")},
         {"disk_writes_per_node", load.disk_writes, Unit::bytes_per_second,
          demand.in_memory == 1
              ? "each replica logs each write, and compaction rewrites it once"

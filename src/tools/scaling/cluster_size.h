@@ -21,6 +21,7 @@ struct DataSize {
     double table_index_bytes = 0;  // their filters and block indexes, in memory and on disk
     double expiring_keys = 0;
     double largest_slot_bytes = 0;  // the part of value_bytes in the largest key or hash tag
+    double search_bytes = 0;        // of the search indexes, which are always in memory
 };
 
 struct Demand {

@@ -37,6 +37,15 @@ TEST(ClusterSize, WithThreeNodesEachHasAll) {
     for (const Figure& one : size.figures) EXPECT_FALSE(one.reason.empty()) << one.name;
 }
 
+TEST(ClusterSize, SearchIndexesStayInMemoryAndSpreadWithTheKeys) {
+    DataSize indexed = some_data();
+    indexed.search_bytes = 10 * kGb;
+    for (const double in_memory : {1.0, 0.1})
+        EXPECT_GE(memory_of(indexed, in_memory) - memory_of(some_data(), in_memory), 10 * kGb) << in_memory;
+    const Demand small_nodes{.node_memory = 16 * kGb};
+    EXPECT_GT(size_cluster(indexed, small_nodes).nodes, size_cluster(some_data(), small_nodes).nodes);
+}
+
 TEST(ClusterSize, FailoverIsPromisedOnlyFromThreeCopiesOn) {
     for (const unsigned copies : {1U, 2U, 3U}) {
         const ClusterSize size = size_cluster(some_data(), {.replicas = copies});
