@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "commands/command_table.h"
+
 namespace torc {
 namespace {
 
@@ -35,7 +37,8 @@ std::string_view absent_feature(std::string_view command) {
     if (std::ranges::count(kArrayCommands, command) != 0) return "arrays";
     if (std::ranges::count(kVectorSetCommands, command) != 0) return "vector sets";
     for (const AbsentModule& absent : kAbsentModules)
-        if (command.starts_with(absent.prefix)) return absent.feature;
+        if (command.starts_with(absent.prefix) && CommandTable::instance().find(command) == nullptr)
+            return absent.feature;
     return {};
 }
 

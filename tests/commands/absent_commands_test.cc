@@ -18,7 +18,8 @@ TEST(AbsentCommands, NoneIsInTheTableWhereRulesAboutItWouldBeIgnored) {
 }
 
 TEST(AbsentCommands, KnowTheirFeature) {
-    EXPECT_EQ(absent_feature("ft.search"), "search");
+    EXPECT_EQ(absent_feature("ft.spellcheck"), "this part of search");
+    EXPECT_EQ(absent_feature("ft.search"), "");
     EXPECT_EQ(absent_feature("ts.add"), "time series");
     EXPECT_EQ(absent_feature("vsim"), "vector sets");
     EXPECT_EQ(absent_feature("arset"), "arrays");

@@ -117,6 +117,17 @@ const std::map<std::string, std::string_view> kWritesWithoutSample = {
     {"function|delete", "it uses no key"},
     {"function|flush", "it uses no key"},
     {"function|restore", "it uses no key"},
+    {"ft.dropindex", "it uses no key; with DD a thread of the server runs it as queries and UNLINK"},
+    {"ft._dropindexifx", "as FT.DROPINDEX"},
+    {"ft.create", "it uses no key"},
+    {"ft._createifnx", "it uses no key"},
+    {"ft.alter", "it uses no key"},
+    {"ft._alterifnx", "it uses no key"},
+    {"ft.aliasadd", "it uses no key"},
+    {"ft._aliasaddifnx", "it uses no key"},
+    {"ft.aliasupdate", "it uses no key"},
+    {"ft.aliasdel", "it uses no key"},
+    {"ft._aliasdelifx", "it uses no key"},
 };
 
 TEST(FailedPageReadSamples, EveryWriteHasASampleOrAReason) {

@@ -97,9 +97,18 @@ TEST_F(AclTest, WhoIsRemovedIsClosed) {
         EXPECT_TRUE(run(line).starts_with("-ERR This Redis instance is not configured to use an ACL file."));
 }
 
+TEST_F(AclTest, RulesApplyToSingleSearchCommands) {
+    for (const std::string rules : {"+@all -ft.dropindex +ft.spellcheck", "-@all +ft.info"}) {
+        ASSERT_EQ(run("ACL SETUSER app " + rules), "+OK\r\n");
+        EXPECT_EQ(run("ACL DRYRUN app FT.INFO index"), "+OK\r\n") << rules;
+        EXPECT_TRUE(run("ACL DRYRUN app FT.DROPINDEX index").contains("no permissions")) << rules;
+    }
+}
+
 TEST_F(AclTest, CategoriesAndTheirCommands) {
-    EXPECT_TRUE(run("ACL CAT").starts_with("*23\r\n$8\r\nkeyspace\r\n"));
+    EXPECT_TRUE(run("ACL CAT").starts_with("*24\r\n$8\r\nkeyspace\r\n"));
     EXPECT_NE(run("ACL CAT bitmap").find(bulk("setbit")), std::string::npos);
+    EXPECT_NE(run("ACL CAT search").find(bulk("ft.search")), std::string::npos);
     EXPECT_NE(run("ACL CAT Dangerous").find(bulk("acl|setuser")), std::string::npos);
     EXPECT_EQ(run("ACL CAT nosuch"), "-ERR Unknown category 'nosuch'\r\n");
 }
