@@ -29,7 +29,8 @@ configure_file(install_service.cmake.in install_service.cmake @ONLY)
 install(SCRIPT ${CMAKE_CURRENT_BINARY_DIR}/install_service.cmake)
 
 # The libraries whose code ends up in the programs: headers with inline code, and every static library that is linked.
-foreach(header boost/asio.hpp fmt/format.h liburing.h spdlog/spdlog.h xxhash.h)
+foreach(header absl/container/btree_set.h boost/asio.hpp fmt/format.h liburing.h roaring/roaring.h
+    spdlog/spdlog.h xxhash.h)
   unset(header_file)
   find_file(header_file ${header} NO_CACHE REQUIRED)
   list(APPEND torc_embedded_files ${header_file})

@@ -31,7 +31,8 @@ class Package(unittest.TestCase):
                                   check=True, text=True, stdout=subprocess.PIPE).stdout
         archives = {word for word in commands.split() if word.startswith("/usr/") and word.endswith(".a")}
         self.assertTrue(archives)
-        names = ("boost/asio.hpp", "fmt/format.h", "liburing.h", "spdlog/spdlog.h", "xxhash.h")
+        names = ("absl/container/btree_set.h", "boost/asio.hpp", "fmt/format.h", "liburing.h", "roaring/roaring.h",
+                 "spdlog/spdlog.h", "xxhash.h")
         headers = [f"/usr/include/{name}" for name in names]
         for path in [*archives, *headers]:
             owner = subprocess.run(["dpkg-query", "--search", path], check=True, text=True, stdout=subprocess.PIPE)
