@@ -12,6 +12,7 @@ import json
 import os
 import random
 import re
+import struct
 import subprocess
 import time
 
@@ -191,6 +192,50 @@ def check_sampled(words):
         return compare("a running server", sampled, found) & compare("its dump.rdb", exported, found)
 
 
+def fill_documents(node, count):
+    """Each has a tag, a number, ten words and a vector, so that the index takes more than the data."""
+    node.call("FT.CREATE", "docs", "PREFIX", 1, "doc:", "SCHEMA", "kind", "TAG", "price", "NUMERIC", "title", "TEXT",
+              "v", "VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 16, "DISTANCE_METRIC", "L2")
+    chance = random.Random(3)
+    words = [text(0, 7) for _ in range(20_000)]
+    with node.client(60) as client:
+        for begin in range(0, count, 500):
+            replies = client.pipeline([
+                ["HSET", f"doc:{number}", "kind", number % 50, "price", number,
+                 "title", b" ".join(chance.choices(words, k=10)),
+                 "v", struct.pack("16f", *(chance.random() for _ in range(16)))]
+                for number in range(begin, begin + 500)])
+            assert not any(isinstance(reply, Exception) for reply in replies), replies
+        assert client.call("FT.SEARCH", "docs", "*", "LIMIT", 0, 0) == [count]
+
+
+def check_search(words):
+    """A server reports its indexes, and --search-memory stands in for that."""
+    with Workplace("capacity") as root:
+        truth = Truth(words, root, False)
+        fill_documents(truth.node, words.megabytes * 1500)
+        source = ["--from", f"127.0.0.1:{truth.node.port}", "--single"]
+        said = foretell(words, *source)
+        without = foretell(words, *source, "--search-memory", "0")
+        assert said["search_memory"] == int(truth.node.info("search")["search_used_memory_indexes"]), said
+        assert "search_memory" not in without, without
+        assert said["maxmemory_per_node"] - without["maxmemory_per_node"] > said["search_memory"], (said, without)
+        return compare("a server with a search index", said, truth.look())
+
+
+def check_search_on_a_ring(words):
+    """No node has all documents, and yet the figure is for one copy of all."""
+    with Workplace("capacity") as root:
+        options = ["--replication-factor", "1", "--cluster-coordinators", "all", *PATIENT]
+        nodes = Cluster(words.server, root, options).form(3).nodes
+        fill_documents(nodes[0], 6000)
+        said = foretell(words, "--from", f"127.0.0.1:{nodes[0].port}")
+        held = sum(int(node.info("search")["search_used_memory_indexes"]) for node in nodes)
+        for node in nodes:
+            node.kill()
+    assert abs(said["search_memory"] / held - 1) < ALLOWED, (said, held)
+
+
 def check_hash_tag(words):
     """More nodes help only if the keys are in different slots."""
     with Workplace("capacity") as root:
@@ -221,7 +266,7 @@ def main():
     parser.add_argument("server")
     parser.add_argument("torc")
     parser.add_argument("--megabytes", type=int, default=60, help="of data, for each shape")
-    parser.add_argument("--only", default="", help="one type, or 'peak'")
+    parser.add_argument("--only", default="", help="one type, 'peak' or 'search'")
     parser.add_argument("--quick", action="store_true", help="each type once, small or large")
     words = parser.parse_args()
     good = True
@@ -232,6 +277,9 @@ def main():
     if words.only in ("", "peak"):
         for nodes, shape in BUSY:
             check_peak(words, nodes, shape)
+    if words.only in ("", "search"):
+        good &= check_search(words)
+        check_search_on_a_ring(words)
     if not words.only:
         good &= check_sampled(words)
         check_hash_tag(words)

@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import urllib.parse
 
 from harness.client import ErrorReply, as_map
 from harness.cluster import PATIENT, Cluster
@@ -29,6 +30,10 @@ LABEL = r'[a-z]+="([^"\\\n]|\\.)*"'
 SAMPLE = re.compile(rf"[a-z_]+(\{{{LABEL}(,{LABEL})*\}})? [-+0-9.e]+")
 HOSTILE = ['<img src=x onerror="document.title=1">', '"><script>alert(1)</script>', "a\u202egnp.exe",
            "\x00\xff\r\nX: y", "{{token}}", "long " + "x" * 300]
+# The names of indexes, each with the text that shows it.
+INDEX_NAMES = {HOSTILE[0]: HOSTILE[0], HOSTILE[1]: HOSTILE[1], HOSTILE[2]: "a\\u{202e}gnp.exe",
+               HOSTILE[3]: "\\x00\\xff\\x0d\\x0aX: y", "\x01": "\\x01", "\\x01": "\\\\x01",
+               "# Keyspace,bytes=1%zz cluster_enabled:1": "# Keyspace,bytes=1%zz cluster_enabled:1"}
 server = None
 pictures = None
 
@@ -46,6 +51,16 @@ def get(port, path, password=None, method="GET", **headers):
 
 def bytes_of(word):
     return word.encode("latin-1" if "\xff" in word else "utf-8")
+
+
+def create_indexes(node):
+    """Each index gets the same 100 documents."""
+    for name in INDEX_NAMES:
+        node.call("FT.CREATE", bytes_of(name), "PREFIX", 1, "doc:", "SCHEMA", "n", "NUMERIC")
+    with node.client() as client:
+        client.pipeline([("HSET", f"doc:{number}", "n", number) for number in range(100)])
+    for name in INDEX_NAMES:
+        assert node.call("FT.SEARCH", bytes_of(name), "*", "LIMIT", 0, 0) == [100]
 
 
 def raw(port, request):
@@ -109,6 +124,67 @@ class Monitoring(unittest.TestCase):
         self.assertEqual(get(port, "/metrics", password="px")[0], 401)
         status, info = get(port, "/api/node", password="pw")
         self.assertIn("redis_version", info)
+
+    def start_alone(self):
+        """Returns the server and its HTTP port."""
+        port = free_port()
+        return self.enterContext(Node(server, self.root, "alone", ["--http-port", str(port)])), port
+
+    def test_search_indexes_in_info_and_metrics(self):
+        node, port = self.start_alone()
+        self.assertIn("\ntorc_search_indexes 0\n", get(port, "/metrics")[1])
+        create_indexes(node)
+        text = node.call("INFO").decode()
+        self.assertEqual((text.count("# Keyspace"), text.count("cluster_enabled:")), (1, 1))
+        info = node.info("search")
+        self.assertEqual(int(info["search_number_of_indexes"]), len(INDEX_NAMES))
+        lines = [dict(part.split("=") for part in info[f"search_index{number}"].split(","))
+                 for number in range(len(INDEX_NAMES))]
+        indexes = {urllib.parse.unquote(line["name"]): line for line in lines}
+        self.assertCountEqual(indexes, INDEX_NAMES.values())
+        metrics = get(port, "/metrics")[1]
+        self.check_format(metrics)
+        for name, line in indexes.items():
+            self.assertEqual((line["documents"], line["built_percent"]), ("100", "100"))
+            label = name.replace("\\", "\\\\").replace('"', '\\"')
+            self.assertIn(f'torc_search_index_documents{{index="{label}"}} 100\n', metrics)
+            self.assertIn(f'torc_search_index_bytes{{index="{label}"}} {line["bytes"]}\n', metrics)
+
+        size = sum(int(line["bytes"]) for line in lines)
+        self.assertGreater(size, 100 * len(INDEX_NAMES) * len("doc:99"))
+        node.call("FT.AGGREGATE", HOSTILE[0], "*", "LOAD", 1, "@n", "WITHCURSOR", "COUNT", 1)
+        info = node.info("everything")
+        self.assertEqual((int(info["search_used_memory_indexes"]), info["search_cursors"]), (size, "1"))
+        self.assertEqual(int(info["used_memory_search"]), size + int(info["search_cursor_bytes"]))
+        parts = ("used_memory_startup", "index_bytes", "mem_clients_normal", "mem_aof_buffer", "used_memory_search")
+        self.assertEqual(int(info["used_memory_overhead"]), sum(int(info[part]) for part in parts))
+
+    def test_the_backlog_of_search_counts_changed_keys(self):
+        node, _ = self.start_alone()
+        create_indexes(node)
+        with node.client() as client:  # KEYS locks every shard, so that nothing is indexed before EXEC ends
+            replies = client.pipeline([("MULTI",), ("HSET", "doc:1", "n", 7), ("DEL", "doc:2"), ("SET", "other", 1),
+                                       ("KEYS", "none"), ("INFO", "search"), ("EXEC",)])
+        self.assertIn(b"search_backlog_keys:2\r\n", replies[-1][-1])
+        wait_for("the keys are indexed", lambda: node.info("search")["search_backlog_keys"] == "0")
+
+    @unittest.skipUnless(find_chromium(), "no chromium on the PATH: the admin page is not looked at")
+    def test_search_indexes_on_the_page(self):
+        node, port = self.start_alone()
+        create_indexes(node)
+        browser = Browser(find_chromium(), os.path.join(self.root, "profile"))
+        self.addCleanup(browser.close)
+        browser.open(f"http://127.0.0.1:{port}/")
+        browser.wait_for("document.getElementById('indexes')?.checkVisibility()")
+        rows = browser.run("[...document.querySelectorAll('#indexes tbody tr')]"
+                           ".map(row => [...row.cells].map(cell => cell.textContent))")
+        self.assertCountEqual([(row[0], row[2], row[4]) for row in rows],
+                              [(name, "100 documents", "ready") for name in INDEX_NAMES.values()])
+        self.assertEqual(browser.run("document.querySelectorAll('main img, main script').length"), 0)
+        self.pictures(browser, "indexes")
+        node.call("FLUSHALL")
+        browser.wait_for("!document.getElementById('indexes').checkVisibility()")
+        self.assertEqual(browser.complaints, [])
 
     @unittest.skipUnless(find_chromium(), "no chromium on the PATH: the admin page is not looked at")
     def test_the_page(self):
