@@ -78,7 +78,7 @@ class DocumentTable {
     [[gnu::always_inline]] void prefetch(std::span<const DocumentNumber> numbers, size_t place) const {
         constexpr size_t kAhead = 6, kLine = 64;
         if (place + 2 * kAhead >= numbers.size()) return;
-        __builtin_prefetch(&records_[numbers[place + 2 * kAhead]]);
+        __builtin_prefetch(static_cast<const void*>(&records_[numbers[place + 2 * kAhead]]));
         const auto* const record = reinterpret_cast<const char*>(records_[numbers[place + kAhead]]);
         for (size_t line = 0; line < 3; ++line) __builtin_prefetch(record + line * kLine);
     }

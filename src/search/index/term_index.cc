@@ -24,7 +24,7 @@ uint64_t own_bytes(const IndexTerm& term) {
 
 uint64_t repeats_bytes(const Postings& postings) {
     if (!postings.repeats) return 0;
-    return allocation_size(sizeof(*postings.repeats)) + bytes_of_column(*postings.repeats);
+    return allocation_size(3 * sizeof(void*)) + bytes_of_column(*postings.repeats);
 }
 
 void append_section(std::string& list, FieldNumber field, std::span<const uint32_t> entries) {

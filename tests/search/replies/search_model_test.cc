@@ -124,7 +124,7 @@ class SearchModelTest : public testing::Test, public SearchFixture {
     }
 
     Condition random_neighbors() {
-        const std::string first = kWords[3 + rng_.below(3)], second = kWords[6 + rng_.below(4)];
+        const std::string &first = kWords[3 + rng_.below(3)], &second = kWords[6 + rng_.below(4)];
         const bool is_phrase = below(3) == 0, is_in_order = is_phrase || below(2) == 0;
         const size_t slop = is_phrase ? 0 : rng_.below(3);
         const auto are_near = [=](const Strings& words) {
