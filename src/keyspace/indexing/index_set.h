@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -47,6 +48,7 @@ class KeptIndex {
     const uint64_t first_generation;           // of the first set that has it
     std::atomic<bool> is_retired{false};       // it may miss changes, because the current set lacks it
     std::atomic<bool> has_tagged_keys{false};  // it has met a key that may have a hash tag
+    std::mutex stale_mutex;                    // held from taking its expired documents until they are marked
 
   private:
     Store& store_;

@@ -72,10 +72,24 @@ void Indexer::publish(IndexSet::Place place, IndexSet::Indexes indexes) {
     set_ = std::move(set);
 }
 
+void Indexer::note_eviction(DbId db, std::string_view key) const {
+    if (!has_indexes()) return;
+    const std::shared_ptr<const IndexSet> set = current();
+    if (db != set->place().physical_db() || !set->covers(key)) return;
+    uint64_t bytes = 0;
+    for (const auto& kept : set->indexes()) {
+        const SearchIndex::Figures figures = kept->index.figures();
+        if (figures.documents != 0 && kept->definition().covers(key))
+            bytes += (figures.bytes - figures.spare_bytes) / figures.documents;
+    }
+    bytes_per_evicted_key_.store(bytes);
+    ++context_.evicted_keys;
+}
+
 // ---- indexing
 
 void Indexer::mark_stale(KeptIndex& index) {
-    const std::lock_guard guard(stale_mutex_);
+    const std::lock_guard guard(index.stale_mutex);
     const int64_t now_ms = context_.clock.wall_ms(), due_ms = index.index.next_stale_ms();
     if (due_ms == kNoExpiry || due_ms > now_ms) return;
     index.index.take_stale(now_ms,
@@ -124,6 +138,9 @@ Result<bool> Indexer::step() {
     const std::shared_ptr<const IndexSet> set = current();
     for (const auto& kept : set->indexes()) mark_stale(*kept);
     Result<bool> has_worked = step_shards(set);
+    uint64_t spare_bytes = 0;
+    for (const auto& kept : set->indexes()) spare_bytes += kept->index.figures().spare_bytes;
+    spare_bytes_.store(spare_bytes);
     for (const auto& kept : set->indexes()) {
         if (!has_worked || !kept->is_built() || !kept->index.link_vectors()) continue;
         kept->count_bytes();

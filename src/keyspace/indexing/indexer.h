@@ -45,7 +45,17 @@ class Indexer final : public ChangeWatcher {
     /// Builds all indexes, but for the shards whose keys can't be listed.
     void build();
 
+    /// Notes that a key of a physical database was evicted, under its shard's lock.
+    void note_eviction(DbId db, std::string_view key) const;
+
     // ---- These take no lock.
+    /// The counted memory for which no key must be evicted: that of evicted keys which are still indexed, and
+    /// the room that erased vectors have left.
+    uint64_t released_bytes() const {
+        const int64_t keys = std::min(context_.evicted_keys.load(), context_.backlog_keys.load());
+        return spare_bytes_.load() +
+               static_cast<uint64_t>(std::max<int64_t>(keys, 0)) * bytes_per_evicted_key_;
+    }
     bool has_indexes() const { return has_indexes_.load(std::memory_order_relaxed); }
     uint64_t backlog_keys() const {
         return static_cast<uint64_t>(std::max<int64_t>(context_.backlog_keys, 0));
@@ -78,8 +88,9 @@ class Indexer final : public ChangeWatcher {
     std::deque<ShardIndexer> shards_;
     mutable std::mutex set_mutex_;
     std::shared_ptr<const IndexSet> set_;
-    std::mutex stale_mutex_;  // held from taking stale documents until they are marked
     std::atomic<bool> has_indexes_{false};
+    std::atomic<uint64_t> spare_bytes_{0};
+    mutable std::atomic<uint64_t> bytes_per_evicted_key_{0};
     std::atomic<uint64_t> generation_{0};           // of set_
     std::atomic<uint64_t> finished_generation_{0};  // all shards have had that set
     std::atomic<unsigned> next_shard_{0};           // for step()

@@ -65,6 +65,10 @@ void ShardIndexer::index_some(HeldShards held, std::unique_lock<ShardLock>& lock
     const std::vector<Copied> batch = copy_some(reader);
     if (lock) lock.unlock();
     apply(batch);
+    if (const int64_t evicted = context_.evicted_keys.load(); evicted > 0)
+        context_.evicted_keys -= std::min(evicted, std::ranges::count(batch, false, [](const Copied& copied) {
+                                              return copied.document.has_value();
+                                          }));
     if (!round_.empty() && round_.back().may_wait) reader.prepare_retries();
     const auto keys = static_cast<int64_t>(keys_before - round_.size());
     if (keys == 0) return;

@@ -166,6 +166,7 @@ SearchIndex::Figures SearchIndex::figures() const {
         if (!field) continue;
         const VectorIndex::Figures own = field->figures();
         figures.bytes += own.bytes;
+        figures.spare_bytes += own.spare_bytes;
         figures.unlinked_vectors += own.unlinked;
         figures.graph_changes += own.graph_changes;
     }

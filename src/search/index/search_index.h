@@ -55,6 +55,7 @@ class SearchIndex {
         uint64_t bytes = 0;  // of memory
         uint64_t unlinked_vectors = 0;
         uint64_t graph_changes = 0;  // since the start; loaded vectors don't count
+        uint64_t spare_bytes = 0;    // of `bytes`: left by erased vectors, and used for the next ones
     };
     Figures figures() const;
 

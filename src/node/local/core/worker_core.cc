@@ -10,6 +10,7 @@
 #include "commands/cluster_view.h"
 #include "commands/node_view.h"
 #include "engine/index/eviction_choice.h"
+#include "keyspace/indexing/indexer.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/cluster_hooks.h"
 
@@ -63,7 +64,8 @@ void WorkerCore::wait_for_time(ClientCore& client) {
 
 int64_t WorkerCore::bytes_to_stay() const {
     const uint64_t promised = coordinator == nullptr ? 0 : coordinator->eviction_choice().promised_bytes();
-    return static_cast<int64_t>(node.store->used_bytes()) - static_cast<int64_t>(promised);
+    return static_cast<int64_t>(node.store->used_bytes()) -
+           static_cast<int64_t>(promised + node.indexer->released_bytes());
 }
 
 bool WorkerCore::is_above_maxmemory() const {
@@ -75,6 +77,7 @@ bool WorkerCore::make_room() {
     // Keys that are really evicted change what WATCHers see and count as changes.
     std::vector<std::pair<DbId, std::string>> evicted;
     const auto on_evicted = [this, &evicted](DbId db, std::string_view key) {
+        node.indexer->note_eviction(db, key);
         const ShardId shard = make_key_ref(key, node.store->hash_seed()).shard();
         if (node.watches.any(shard)) node.watches.touch(shard, node.logical_db(db), key);
         if (!run.news.any_wish()) return;

@@ -76,7 +76,8 @@ TEST_F(Searches, KeysAndFieldsLeaveTheCountsWhenTheyExpire) {
 TEST_F(Searches, ATransactionOrScriptSeesItsOwnWrites) {
     Connection& client = begin();
     enlarge(client, "d:1");
-    client("MULTI\r\nHSET d:1 t a\r\nFT.SEARCH i @t:{a} NOCONTENT\r\nDEL d:1\r\nFT.SEARCH i @t:{a} NOCONTENT");
+    client(
+        "MULTI\r\nHSET d:1 t a\r\nFT.SEARCH i @t:{a} NOCONTENT\r\nDEL d:1\r\nFT.SEARCH i @t:{a} NOCONTENT");
     const ReplyTree replies = reply_tree(client("EXEC"));
     ASSERT_EQ(replies.items.size(), 4U);
     EXPECT_THAT(keys_in(replies.items[1]), ElementsAre("d:1"));
@@ -140,13 +141,29 @@ TEST_F(Searches, AnIndexCountsAsMemoryUntilItIsDropped) {
     EXPECT_EQ(store.used_bytes() - store.other_bytes(), before - other_bytes);
 }
 
+TEST_F(Searches, EvictionCountsOnTheIndexToShrink) {
+    constexpr int kKeys = 20'000;
+    Connection& client = begin({"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-random"});
+    for (int i = 0; i < kKeys; ++i) client(fmt::format("HSET d:{0} t a{0},b{0},c{0},d{0},e{0},f{0}", i));
+    EXPECT_THAT(tagged(client, "a7"), ElementsAre("d:7"));
+    const uint64_t index_bytes = node->core().search->facts().indexes.at(0).bytes;
+    client.send_only(
+        fmt::format("CONFIG SET maxmemory {}\r\n", node->core().store->used_bytes() - index_bytes / 4));
+    for (int i = 0; i < 200; ++i) client.send_only("SET other x\r\n");  // no search thread runs meanwhile
+    client.take();
+    const int64_t keys = reply_tree(client("DBSIZE")).number();
+    EXPECT_LT(keys, kKeys);
+    EXPECT_GT(keys, kKeys * 2 / 3);
+}
+
 TEST_F(Searches, AUserNeedsAllPrefixesOfAnIndex) {
     Connection& admin = begin();
     admin("HSET d:secret t a\r\nACL SETUSER u on nopass +@all ~d:public*");
     Connection& user = connect();
     user("AUTH u x");
-    for (const char* command : {"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT.TAGVALS i t", "FT.DROPINDEX i",
-                                "FT.CURSOR READ i 1", "FT.ALIASADD a i", "FT.CREATE j SCHEMA t TAG"})
+    for (const char* command :
+         {"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT.TAGVALS i t", "FT.DROPINDEX i",
+          "FT.CURSOR READ i 1", "FT.ALIASADD a i", "FT.CREATE j SCHEMA t TAG"})
         EXPECT_THAT(user(command), StartsWith("-NOPERM")) << command;
     EXPECT_THAT(user("EVAL \"return redis.call('ft.search', 'i', '*')\" 0"), HasSubstr("NOPERM"));
     EXPECT_EQ(user("FT._LIST"), "*0\r\n");
