@@ -342,4 +342,5 @@ torc_test(FULL NAME process.bench_cores LABELS process TIMEOUT 120 COMMAND ${CMA
 torc_test(FULL NAME process.bench_production LABELS process TIMEOUT 300 COMMAND ${CMAKE_SOURCE_DIR}/bench/production ${server} --keys 2000 --idle-seconds 1 --bar 300)
 torc_test(FULL NAME process.bench_latency LABELS process TIMEOUT 300 COMMAND ${CMAKE_SOURCE_DIR}/bench/latency ${server} redis-server --only steady,trim --rate 500 --seconds 1)
 torc_test(FULL NAME process.bench_steady LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/steady queue --torc ${server} --seconds 6)
+torc_test(FULL NAME process.bench_search LABELS process TIMEOUT 180 COMMAND ${CMAKE_SOURCE_DIR}/bench/search --smoke ${server} --loader $<TARGET_FILE:bench-load>)
 torc_test(FULL NAME process.bench_backup LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/backup --smoke ${server} ${tool} $<TARGET_FILE:bench-load>)
