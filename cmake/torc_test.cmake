@@ -72,6 +72,7 @@ cmake_language(DEFER CALL torc_write_test_list)
 #   FULL         only `scripts/test --full` runs it, in the release build too
 #   TIMEOUT      seconds, tripled under emulation; tests with a longer one start first
 #   SERIAL       no other test runs beside it
+# A test that lacks optional data from outside the repository exits with 77, and ctest lists it as skipped.
 function(torc_test)
   cmake_parse_arguments(ARG "SERIAL;FULL;ALWAYS_ASAN" "NAME;TIMEOUT" "LABELS;ALSO;COMMAND;ENVIRONMENT" ${ARGN})
   set(name ${ARG_NAME})
@@ -113,7 +114,7 @@ function(torc_test)
        "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/tsan.supp"
        "ASAN_OPTIONS=detect_leaks=1:strict_string_checks=1" "UBSAN_OPTIONS=print_stacktrace=1")
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${ARG_TIMEOUT}
-                       COST ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
+                       COST ${ARG_TIMEOUT} SKIP_RETURN_CODE 77 ENVIRONMENT "${ARG_ENVIRONMENT}")
   if(ARG_SERIAL)
     set_tests_properties(${name} PROPERTIES RUN_SERIAL ON)
   endif()

@@ -80,7 +80,8 @@ def record(stage: str) -> None:
     for line in sys.stdin.buffer:
         if (ended := CTEST_RESULT.match(line)) and (name := ended[1].decode()) in pending:
             key, stamps = pending.pop(name)
-            keep(name, key, stamps, f"{'passed' if b'Passed' in ended[2] else 'FAILED'} {ended[3].decode()}\n")
+            has_failed = b"Passed" not in ended[2] and b"***Skipped" not in line
+            keep(name, key, stamps, f"{'FAILED' if has_failed else 'passed'} {ended[3].decode()}\n")
         sys.stdout.buffer.write(line)
         sys.stdout.flush()
 

@@ -97,6 +97,22 @@ torc_test(NAME process.bloom LABELS process TIMEOUT 120 COMMAND ${python} ${here
 torc_test(FULL NAME process.bloom_cluster LABELS process TIMEOUT 300 COMMAND ${python} ${here}/types/bloom_test.py ${server} OnACluster)
 torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND ${python} ${here}/types/heavy_collections_test.py ${server})
 
+# ---- search: answers under changes and failures
+# These two are skipped unless TORC_SEARCH_ANSWERS names a folder of recorded answers.
+torc_test(NAME process.search_answers LABELS process TIMEOUT 300 COMMAND ${python} ${here}/search/answers_test.py ${server})
+torc_test(FULL NAME process.search_answers_cluster LABELS process TIMEOUT 900 COMMAND ${python} ${here}/search/answers_test.py ${server} --nodes 5)
+foreach(subject model load definitions damage privacy)
+  set(search_${subject} ${python} ${here}/search/${subject}_test.py ${server})
+  torc_test(FULL NAME process.search_${subject}_all LABELS process TIMEOUT 600 ALSO asan tsan COMMAND ${search_${subject}})
+  foreach(nodes 3 5)
+    torc_test(FULL NAME process.search_${subject}_cluster_${nodes} LABELS process TIMEOUT 900 COMMAND ${search_${subject}} --nodes ${nodes})
+    torc_test(FULL NAME process.search_${subject}_linearizable_${nodes} LABELS process TIMEOUT 900 COMMAND ${search_${subject}} --nodes ${nodes} --linearizable)
+  endforeach()
+endforeach()
+torc_test(NAME process.search_model LABELS process TIMEOUT 120 COMMAND ${search_model} --seconds 1 -k changes -k scripts -k swaps)
+torc_test(NAME process.search_load LABELS process TIMEOUT 120 COMMAND ${search_load} --nodes 3 --seconds 2 -k races)
+torc_test(NAME process.search_privacy LABELS process TIMEOUT 120 COMMAND ${search_privacy})
+
 # ---- cluster: commands and membership of a cluster
 torc_test(NAME process.bus_admission LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/bus_admission_test.py ${server})
 torc_test(NAME process.configured_users LABELS process TIMEOUT 240 COMMAND ${python} ${here}/cluster/configured_users_test.py ${server})
