@@ -13,7 +13,7 @@ from plain_scan import DIMENSIONS, FIELDS, HASHES, JSON, blob, keys_of, random_d
 from search_case import SearchCase, main
 
 INDEXES = [HASHES, JSON]
-MARK = b"here-the-disk-will-fail"
+MARK = b"here_the_disk_will_fail"
 
 
 class DamagedDocuments(SearchCase):
@@ -61,7 +61,7 @@ class DamagedDocuments(SearchCase):
         self.expect_errors_until_repaired()
 
     def damage_record_in_log(self, document):
-        self.scan["{one}doc:0"] = ("hash", document | {"note": MARK.decode()})
+        self.scan["{one}doc:0"] = ("hash", document | {"title": MARK.decode()})
         self.write(["{one}doc:0"])
         self.nodes[0].call("SET", "{one}later", "x")
         self.settle()

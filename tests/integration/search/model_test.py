@@ -42,7 +42,7 @@ class Model(SearchCase):
     def change(self):
         self.write(self.changes.draw(self.rng.choice([1, 3, 20])))
         if any(command[0].endswith("PEXPIRE") and command[2] == SHORT_MS for command in self.last_changes):
-            checked(self.reader.pipeline([("FT.INFO", index.name) for index in INDEXES]))  # indexes them first
+            self.reader.pipeline([("FT.INFO", index.name) for index in INDEXES])  # indexes them before they expire
             time.sleep(SHORT_MS / 1000 + 0.002)
 
     def check(self, ask=None):

@@ -108,7 +108,7 @@ class Privacy(SearchCase):
             self.expect_refusal_in_every_way(client, ["FT.CURSOR", "READ", "private", cursor])
 
     def test_a_cursor_does_not_outlive_its_index(self):
-        """Otherwise an index of the same name would open it to other users."""
+        # Otherwise an index of the same name would open it to other users.
         checked(self.admin.pipeline(as_transaction([
             ["FT.DROPINDEX", "private"], ["FT.CREATE", "private", "PREFIX", 1, "open:", *SCHEMA]])))
         for client in self.log_in("outsider", "~open:*"):
