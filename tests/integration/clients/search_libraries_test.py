@@ -17,9 +17,11 @@ import contextlib
 import json
 import os
 import pathlib
+import random
 import subprocess
 import sys
 import threading
+import time
 import unittest
 
 from harness.cases import ServersCase
@@ -43,6 +45,7 @@ SERVER = None
 class Program:
     def __init__(self, name, node):
         self.name = name
+        self.node = node
         self.process = subprocess.Popen(PROGRAMS[name], cwd=HERE / "search_libraries", text=True, bufsize=1,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=die_with_parent,
                                         env={**os.environ, "REDIS_URL": f"redis://{node.host}:{node.port}"})
@@ -52,6 +55,14 @@ class Program:
         answer = self.process.stdout.readline()
         failure = json.loads(answer) if answer else "the program has ended"
         return failure and f"{self.name}, {step}: {failure}"
+
+    def failure_without_doubt(self, step):
+        """Excuses a step in which a write was in doubt. Libraries swallow some errors of a cycle's writes, so
+        the node is asked."""
+        before = self.node.field("errorstat_INDOUBT")
+        failure = self.failure_of(step)
+        may_be_doubt = step == "cycle" or "INDOUBT" in failure
+        return "" if may_be_doubt and self.node.field("errorstat_INDOUBT") != before else failure
 
     def close(self):
         with self.process:
@@ -86,15 +97,14 @@ class SearchLibraries(ServersCase):
             pass
 
     @contextlib.contextmanager
-    def working(self, may_be_in_doubt=False):
-        """The programs work throughout the block. Only a write that a dying node had taken may fail."""
+    def working(self, failure_of):
+        """The programs query and cycle throughout the block."""
         done = threading.Event()
 
         def work(program):
             while not done.wait(0.05):
                 for step in ("query", "cycle"):
-                    failure = program.failure_of(step)
-                    if failure and not (may_be_in_doubt and "INDOUBT" in failure):
+                    if failure := failure_of(program, step):
                         return failure
             return None
 
@@ -109,28 +119,24 @@ class SearchLibraries(ServersCase):
             self.run_steps("query", "cycle", "query", "remove")
         self.assertEqual(node.call("FT._LIST"), [])
 
-    def check_ring(self, cluster, own, victim):
-        """The programs use the node `own`. In the end that is killed too, and new ones use the first victim."""
+    def check_ring(self, cluster):
+        """The first victim coordinates the changes of indexes, and the programs use another node. In the end that is
+        killed too, and new programs use the first victim."""
         self.addCleanup(cluster.stop)
-        others = [node for node in cluster.nodes if node is not own]
+        victim = cluster.primary_of(0)
+        own, *others = sorted(cluster.nodes, key=lambda node: node is victim)
         with self.programs_on(own):
             self.run_steps("load", "query", "cycle")
-            with self.working(may_be_in_doubt=True):
+            with self.working(Program.failure_without_doubt):
+                time.sleep(random.uniform(0.1, 2))
+                victim.freeze()  # so that it dies with requests that it has not answered
+                time.sleep(0.1)
                 cluster.restart([victim], kill=True)
-            with self.working():
+            with self.working(Program.failure_of):
                 cluster.restart(others)
         cluster.restart([own], kill=True)
         self.finish_on(victim)
         cluster.check_alive()
-
-    def check_three_nodes(self, *options):
-        cluster, own, others = default_cluster(SERVER, self.root, *options)
-        cluster.switch_to(others[0])
-        self.check_ring(cluster, own, victim=others[0])
-
-    def check_five_nodes(self, *options):
-        cluster = sharded_cluster(SERVER, self.root, *options)
-        self.check_ring(cluster, cluster.nodes[-1], victim=cluster.nodes[0])
 
     def test_one_node(self):
         node = self.new_node(SERVER, "server").start().wait_ready()
@@ -143,16 +149,18 @@ class SearchLibraries(ServersCase):
         self.finish_on(node.start().wait_ready())
 
     def test_three_leaderless(self):
-        self.check_three_nodes()
+        cluster, _, others = default_cluster(SERVER, self.root)
+        cluster.switch_to(others[0])
+        self.check_ring(cluster)
 
     def test_three_linearizable(self):
-        self.check_three_nodes(*LINEARIZABLE)
+        self.check_ring(default_cluster(SERVER, self.root, *LINEARIZABLE)[0])
 
     def test_five_leaderless(self):
-        self.check_five_nodes()
+        self.check_ring(sharded_cluster(SERVER, self.root))
 
     def test_five_linearizable(self):
-        self.check_five_nodes(*LINEARIZABLE)
+        self.check_ring(sharded_cluster(SERVER, self.root, *LINEARIZABLE))
 
 
 if __name__ == "__main__":
