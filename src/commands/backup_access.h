@@ -60,6 +60,8 @@ class BackupAccess {
 
     /// Call it after each change of the function libraries, which aren't in the log.
     virtual void note_functions() = 0;
+    /// The same for the search indexes. `encoded`: as encode_saved_indexes() returns them.
+    virtual void note_indexes(std::string encoded) = 0;
 };
 
 }  // namespace torc

@@ -10,6 +10,7 @@
 #include "engine/store.h"
 #include "export/cluster_data.h"
 #include "export/function_file.h"
+#include "export/index_file.h"
 #include "export/snapshot.h"
 #include "keyspace/cells/sorted_set_repair.h"
 #include "keyspace/cells/torn_values.h"
@@ -41,6 +42,8 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     if (!databases) return fail(databases.error());
     const auto functions = load_function_file(disk, directory);
     if (!functions) return fail(functions.error());
+    const auto indexes = load_index_file(disk, directory);
+    if (!indexes) return fail(indexes.error());
     Store::Options options;
     options.directory = directory;
     options.databases = *databases;
@@ -59,6 +62,7 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     if (needs_sorted_set_repair(disk, directory)) repair_sorted_sets(data, now_ms);
     out.begin(now_ms);
     for (const std::string& source : *functions) out.add_function(source);
+    out.add_indexes(*indexes);
     const auto pages = std::make_unique<PageSnapshots>();
     const auto snapshot = std::make_unique<Snapshot>(**store, *pages);
     snapshot->begin({&out, *databases, now_ms, true, true});

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <charconv>
+#include <ranges>
+#include <utility>
 
 #include "base/text/ascii.h"
 #include "rdb/json_payload.h"
@@ -102,7 +104,35 @@ bool writes_lacking_type(std::string_view name) {
                             "vrem", "vsetattr"});
 }
 
+/// The search module's commands, without their prefix, and those that Torc runs for them.
+constexpr std::pair<std::string_view, std::string_view> kIndexChanges[] = {
+    {"create", "FT._CREATEIFNX"},      {"_createifnx", "FT._CREATEIFNX"},
+    {"alter", "FT._ALTERIFNX"},        {"_alterifnx", "FT._ALTERIFNX"},
+    {"dropindex", "FT._DROPINDEXIFX"}, {"_dropindexifx", "FT._DROPINDEXIFX"},
+    {"drop", "FT._DROPINDEXIFX"},      {"_dropifx", "FT._DROPINDEXIFX"},
+    {"aliasadd", "FT._ALIASADDIFNX"},  {"_aliasaddifnx", "FT._ALIASADDIFNX"},
+    {"aliasdel", "FT._ALIASDELIFX"},   {"_aliasdelifx", "FT._ALIASDELIFX"},
+    {"aliasupdate", "FT.ALIASUPDATE"}};
+
+/// Redis 8 logs these with the prefix _FT. Returns false for any other command.
+bool restate_index_change(CommandWords& words) {
+    std::string_view name = words[0].substr(words[0].starts_with('_') ? 1 : 0);
+    if (words.size() < 2 || !word_is(name.substr(0, 3), "ft.")) return false;
+    name.remove_prefix(3);
+    const auto row =
+        std::ranges::find_if(kIndexChanges, [name](const auto& one) { return word_is(name, one.first); });
+    if (row == std::end(kIndexChanges)) return false;
+    words[0] = row->second;
+    // FT.DROP has logged its deletions by themselves, and so has a command with _FORCEKEEPDOCS.
+    if (row->first.contains("drop") && !word_is(words.back(), "dd")) words.resize(2);
+    return true;
+}
+
 }  // namespace
+
+bool changes_index(std::string_view command) {
+    return command.starts_with("FT.") && std::ranges::contains(kIndexChanges | std::views::values, command);
+}
 
 std::string restored_lacking_type(const std::vector<std::string_view>& words) {
     if (words.size() < 4 || words[3].empty()) return {};
@@ -127,6 +157,7 @@ unsigned major_version_of(std::string_view snapshot) {
 
 LoggedCommand to_client_form(CommandWords& words, unsigned source_version) {
     const std::string_view name = words[0];
+    if (restate_index_change(words)) return LoggedCommand::runs;
     if (words.size() > 1 && writes_lacking_type(name)) return LoggedCommand::lacking_type;
     if (word_is(name, "pfdebug")) return LoggedCommand::has_no_effect;  // it changes only the encoding
     if (words.size() > 1 && word_is(name, "cluster") && word_is(words[1], "syncslots"))

@@ -12,7 +12,8 @@ namespace torc {
 enum class LoggedCommand : uint8_t {
     runs,           // send the words as they are now
     has_no_effect,  // it changes nothing that Torc stores
-    lacking_type,   // it writes an array or a module's value to the key words[1]
+    lacking_type,   // it writes an array or a module's value to words[1], or is a search command that Torc
+                    // lacks
 };
 
 /// The number of bytes at the start of a snapshot that major_version_of() looks at.
@@ -26,6 +27,8 @@ inline constexpr size_t kSnapshotHeadBytes = 24;
 
 /// Names the type of a RESTORE's payload if Torc lacks it. Returns an empty string otherwise.
 std::string restored_lacking_type(const std::vector<std::string_view>& words);
+/// True if a command in its client form changes a search index or an alias. It is safe to repeat.
+bool changes_index(std::string_view command);
 /// True if the command gives the value of words[1] to another key, words[2], of the same database.
 bool renames_or_copies(const std::vector<std::string_view>& words);
 

@@ -53,6 +53,7 @@ class ClusterExport {
     Result<ReplyTree> ask(const std::string& node, const ClusterConnection::Words& words) {
         return nodes_.call(db_, words, node);
     }
+    Result<void> add_indexes();
     Result<Listers> find_listers();
     Result<bool> has_database(unsigned db);
     Result<void> check_unchanged(const ReplyTree& info_before);
@@ -194,6 +195,15 @@ Result<void> ClusterExport::add_database(const Listers& listers) {
     return {};
 }
 
+/// An earlier release lacks the command, and a user who may not run it sees no index.
+Result<void> ClusterExport::add_indexes() {
+    const auto listed = ask(cluster_.first_node, {"FT._DEFINITIONS"});
+    if (listed) out_.add_indexes(saved_indexes_in(*listed));
+    if (listed || listed.error().message.contains("ERR ") || listed.error().message.contains("NOPERM "))
+        return {};
+    return fail(listed.error());
+}
+
 Result<void> ClusterExport::run() {
     const auto reply = nodes_.ask(db_, {"TIME"});
     if (!reply) return fail(reply.error());
@@ -203,6 +213,7 @@ Result<void> ClusterExport::run() {
     const auto libraries = ask(cluster_.first_node, {"FUNCTION", "LIST", "WITHCODE"});
     if (!libraries) return fail(libraries.error());
     for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);
+    if (auto added = add_indexes(); !added) return added;
     const auto before = find_listers();
     if (!before) return fail(before.error());
     const auto info = ask(cluster_.first_node, {"INFO", "cluster"});

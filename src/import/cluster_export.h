@@ -1,6 +1,6 @@
-// Writes the keys and functions of a running Torc cluster as an RDB file. No node is sure to have the newest
-// copy of all keys, so they are read as a client reads them: with SCAN, and DUMP at the cluster's read level.
-// Each key is consistent, but the file is no snapshot of one moment.
+// Writes the keys, functions and search indexes of a running Torc cluster as an RDB file. No node is sure to
+// have the newest copy of all keys, so they are read as a client reads them: with SCAN, and DUMP at the
+// cluster's read level. Each key is consistent, but the file is no snapshot of one moment.
 #pragma once
 
 #include <functional>

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/text/ascii.h"
 
 namespace torc {
@@ -18,7 +20,6 @@ LeftOutItem LeftOutItem::unsupported_command(std::string_view command, std::stri
     // Of the search module's commands, only those for suggestions write keys.
     const bool is_search = name.starts_with("ft.") || name.starts_with("_ft.");
     if (!is_search || name.contains(".sug")) return unsupported_key(argument, command);
-    if (name.contains("create")) return unsupported_data(fmt::format("The search index {:?}", argument));
     return unsupported_data(fmt::format("The command {:?} for {:?}", command, argument));
 }
 
@@ -34,6 +35,17 @@ LeftOutItem LeftOutItem::refused_key(std::string_view key, std::string_view erro
 
 LeftOutItem LeftOutItem::refused_change(std::string_view error) {
     return {.line = fmt::format("A change is left out, because it was refused: {}", error)};
+}
+
+/// An error about the definition, or about an index that was left out, has the code ERR or none.
+LeftOutItem LeftOutItem::refused_index(std::string_view command, std::string_view name,
+                                       std::string_view error) {
+    const std::string_view what = command.contains("CREATE")  ? "The search index"
+                                  : command.contains("ALIAS") ? "The search alias"
+                                                              : "A change of the search index";
+    const std::string_view code = error.substr(0, error.find(' '));
+    return {.line = fmt::format("{} {:?} is left out: {}", what, name, error),
+            .is_unsupported = code == "ERR" || std::ranges::any_of(code, [](char c) { return c >= 'a'; })};
 }
 
 bool LeftOut::add(const LeftOutItem& item) {

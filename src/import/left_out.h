@@ -20,6 +20,8 @@ struct LeftOutItem {
     /// `error` is the target's reply.
     static LeftOutItem refused_key(std::string_view key, std::string_view error);
     static LeftOutItem refused_change(std::string_view error);
+    /// For a command of which changes_index() holds, and its first argument.
+    static LeftOutItem refused_index(std::string_view command, std::string_view name, std::string_view error);
 
     std::string line;  // for the log or a terminal
     bool is_key = false;

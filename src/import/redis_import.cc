@@ -7,6 +7,7 @@
 
 #include "base/hashing/sha.h"
 #include "base/text/ascii.h"
+#include "client/cluster_connection.h"
 #include "import/client_form.h"
 #include "import/collection_commands.h"
 #include "import/logged_commands.h"
@@ -151,6 +152,33 @@ Result<void> RedisImport::send_key(const RdbReader::Entry& entry) {
     return to_.send(words);
 }
 
+Result<bool> RedisImport::change_index(const std::vector<std::string_view>& words) {
+    const auto reply = to_.ask(words);
+    if (!reply) return fail(reply.error());
+    if (!reply->starts_with('-')) return true;
+    const LeftOutItem item = LeftOutItem::refused_index(words[0], words[1], error_text_of(*reply));
+    if (is_transient_error(error_text_of(*reply))) return fail(ErrorKind::refused, item.line);
+    report_.left_out.add(item);
+    return false;
+}
+
+/// The server keeps an index or alias that it has, because each node of a Redis Cluster saves them all.
+Result<void> RedisImport::take_index(const SavedIndex& index) {
+    ++report_.indexes;
+    if (!is_to_be_sent()) return {};
+    if (auto chosen = select(0); !chosen) return chosen;
+    const auto is_created = change_index(index.creation());
+    if (!is_created) return fail(is_created.error());
+    if (!*is_created) {
+        --report_.indexes;
+        return {};
+    }
+    for (const std::string& alias : index.aliases)
+        if (const auto added = change_index({"FT._ALIASADDIFNX", alias, index.name()}); !added)
+            return fail(added.error());
+    return {};
+}
+
 /// Returns where commands begin.
 Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_view bytes) {
     const auto in_file = [&](const Error& error) {
@@ -175,6 +203,9 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
             case RdbReader::Entry::Kind::function:
                 if (is_to_be_sent()) sent = to_.send({"FUNCTION", "LOAD", "REPLACE", entry->function});
                 ++report_.functions;
+                break;
+            case RdbReader::Entry::Kind::index:
+                sent = take_index(entry->index);
                 break;
             case RdbReader::Entry::Kind::lacking_type:
                 report_.left_out.add(LeftOutItem::unsupported_key(entry->key, entry->type_name));
@@ -276,6 +307,8 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
         words = {"DEL", words[1]};  // it may replace a value that Torc has
     }
     const bool is_new = is_to_be_sent();
+    if (form == LoggedCommand::runs && changes_index(words[0]))
+        return is_new ? change_index(words).transform([](bool) {}) : Result<void>();
     const Result<bool> is_kept = dropped_ ? dropped_->filter(words, report_.commands) : true;
     if (!is_kept) return fail(is_kept.error());
     if (!*is_kept) return {};

@@ -19,10 +19,10 @@
 namespace torc {
 
 struct ImportReport {
-    uint64_t keys = 0, commands = 0, functions = 0;
+    uint64_t keys = 0, commands = 0, functions = 0, indexes = 0;
     LeftOut left_out;
     std::string cut_off;   // a warning about ignored bytes at a file's end, or empty
-    uint64_t steps = 0;    // keys, libraries and commands that were taken, those of earlier runs too
+    uint64_t steps = 0;    // keys, definitions and commands that were taken, in earlier runs too
     bool stopped = false;  // the import ended early
 };
 
@@ -75,6 +75,9 @@ class RedisImport {
     void note_skipped(const RdbReader& at_end);
     Result<void> send_key(const RdbReader::Entry& entry);
     Result<void> take_key(RdbReader::Entry& entry);
+    Result<void> take_index(const SavedIndex& index);
+    /// Returns false if the server has refused it, and the report says so.
+    Result<bool> change_index(const std::vector<std::string_view>& words);
     Result<void> select(int64_t db);
     void show(size_t position);
     /// A run can't stop before it has caught up with the earlier one, or the next would repeat steps.

@@ -176,6 +176,7 @@ void StreamImport::track_expiry(const Key& key, int64_t at_ms) {
 }
 
 Result<void> StreamImport::copy_keys_of(const Command& command) {
+    if (changes_index(command.words[0])) return repeat_keyless(command);
     const auto ask = [&](const CommandKeys::Words& question) {
         auto reply = target_.ask(command.db, question);
         if (reply && reply->starts_with('-')) reply = source_.ask(command.db, question);  // it may be newer
@@ -205,7 +206,9 @@ Result<void> StreamImport::repeat_keyless(const Command& command) {
     if (!reply) return fail(reply.error());
     if (drops_slots(words) && reply->starts_with('-'))
         return start_over("dropped slots, which the target refuses");
-    if (reply->starts_with('-'))
+    if (reply->starts_with('-') && changes_index(words[0]) && words.size() > 1)
+        leave_out_(LeftOutItem::refused_index(words[0], words[1], error_text_of(*reply)));
+    else if (reply->starts_with('-'))
         leave_out_(LeftOutItem::refused_change(fmt::format("{} ({:?})", reply_tree(*reply).text, words[0])));
     if (!is_flush_command(command)) return {};
     for (const auto& [key, offset] : std::map(copied_))

@@ -57,12 +57,19 @@ void RdbReader::read_aux_field(Entry& entry) {
         stream_db_ = static_cast<unsigned>(std::strtoul(value->c_str(), nullptr, 10));
     if (name == "torc-lost-keys" && value) lost_keys_ = std::strtoull(value->c_str(), nullptr, 10);
     if (name == "aof-base" || name == "aof-preamble") begins_append_only_file_ = value == "1";
+    if (name != kSavedIndexField) return;
+    if (auto index = value.and_then(decode_saved_index))
+        indexes_.push_back(std::move(*index));
+    else
+        skipped_module_data_.emplace_back("A search index in an unknown format");
 }
 
-bool RdbReader::read_module_aux() {
-    const auto things = describe_module_aux(in_);
-    if (things) skipped_module_data_.insert(skipped_module_data_.end(), things->begin(), things->end());
-    return things.has_value();
+bool RdbReader::take_module_aux() {
+    const auto aux = read_module_aux(in_);
+    if (!aux) return false;
+    indexes_.insert(indexes_.end(), aux->indexes.begin(), aux->indexes.end());
+    skipped_module_data_.insert(skipped_module_data_.end(), aux->skipped.begin(), aux->skipped.end());
+    return true;
 }
 
 bool RdbReader::read_mark(uint8_t mark, Entry& entry) {
@@ -76,7 +83,7 @@ bool RdbReader::read_mark(uint8_t mark, Entry& entry) {
             for (int i = 0; i < 3; ++i) in_.length();
             return true;
         case rdb_mark::kModuleAux:
-            return read_module_aux();
+            return take_module_aux();
         case rdb_mark::kIdle:
             entry.idle_seconds = in_.length();
             return true;
@@ -144,7 +151,7 @@ Result<RdbReader::Entry> RdbReader::read_key(uint8_t type, Entry entry) {
 
 Result<RdbReader::Entry> RdbReader::next() {
     Entry entry;
-    while (true) {
+    while (indexes_.empty()) {
         const uint8_t type = in_.byte();
         if (in_.failed()) return damaged("the file is cut off");
         if (type == rdb_mark::kEnd) return read_end();
@@ -157,6 +164,10 @@ Result<RdbReader::Entry> RdbReader::next() {
         }
         if (!read_mark(type, entry)) return read_key(type, std::move(entry));
     }
+    entry.kind = Entry::Kind::index;
+    entry.index = std::move(indexes_.front());
+    indexes_.pop_front();
+    return entry;
 }
 
 std::string payload_of(const RdbReader::Entry& entry) {

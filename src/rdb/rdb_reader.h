@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "base/types.h"
 #include "rdb/payload_codec.h"
 #include "rdb/rdb_dialect.h"
+#include "rdb/saved_index.h"
 
 namespace torc {
 
@@ -26,7 +28,7 @@ class RdbReader {
     void ignore_checksum() { verifies_checksum_ = false; }
 
     struct Entry {
-        enum class Kind : uint8_t { key, lacking_type, function, end };
+        enum class Kind : uint8_t { key, lacking_type, function, index, end };
         Kind kind = Kind::end;
         unsigned db = 0;
         std::string key;
@@ -38,6 +40,7 @@ class RdbReader {
         std::string_view value;  // as DUMP has it behind the type
         std::string function;    // a library's source
         std::string extras;      // of a stream (stream_payload.h)
+        SavedIndex index;
     };
     /// ErrorKind::corrupt names the offset, and the key if it is known. Don't call it again after an error or
     /// after `end`.
@@ -61,7 +64,7 @@ class RdbReader {
     /// Reads an opcode that describes the file or the next key. Returns false for any other byte.
     bool read_mark(uint8_t mark, Entry& entry);
     void read_aux_field(Entry& entry);
-    bool read_module_aux();
+    bool take_module_aux();
     Result<Entry> read_key(uint8_t type, Entry entry);
     Result<Entry> read_end();
 
@@ -75,6 +78,7 @@ class RdbReader {
     uint64_t lost_keys_ = 0;
     bool has_key_metadata_ = false;
     std::vector<std::string> skipped_module_data_;
+    std::deque<SavedIndex> indexes_;  // that next() has yet to return
 };
 
 /// Returns the entry's value as a payload for RESTORE.

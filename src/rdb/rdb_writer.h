@@ -7,11 +7,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
 #include "base/types.h"
+#include "rdb/saved_index.h"
 
 namespace torc {
 
@@ -25,6 +27,8 @@ class RdbWriter {
     void begin(int64_t wall_ms, bool for_7_4 = false);
     /// Adds a library's source. Call it before the first key.
     void add_function(std::string_view source);
+    /// Call it before the first key. Redis ignores the indexes.
+    void add_indexes(std::span<const SavedIndex> indexes) { buffer_ += encode_saved_indexes(indexes); }
     /// `payload` is a reply of DUMP, with its footer. Redis refuses a file that has a key twice in one
     /// database.
     void add_key(unsigned db, std::string_view key, std::string_view payload, int64_t expire_at_ms);

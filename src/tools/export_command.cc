@@ -55,7 +55,7 @@ Result<ExportOptions> parse_export_options(const std::vector<std::string>& argum
 }
 
 struct Contents {
-    uint64_t keys = 0, functions = 0, unreadable = 0;
+    uint64_t keys = 0, functions = 0, indexes = 0, unreadable = 0;
     uint64_t with_field_expiry = 0;
     std::string first_with_field_expiry;
 };
@@ -77,6 +77,11 @@ Result<Contents> look_at(const std::string& path, RdbWriter* copy, FieldExpiry f
         if (entry->kind == RdbReader::Entry::Kind::function) {
             ++outcome.functions;
             if (copy != nullptr) copy->add_function(entry->function);
+            continue;
+        }
+        if (entry->kind == RdbReader::Entry::Kind::index) {
+            ++outcome.indexes;
+            if (copy != nullptr) copy->add_indexes({&entry->index, 1});
             continue;
         }
         ++outcome.keys;
@@ -231,6 +236,8 @@ Result<int> export_file(const ExportOptions& options) {
                                                          : convert_field_expiry(options, draft, *found);
     if (!committed) return fail(committed.error());
     fmt::print("{} keys, {} libraries of functions\n", found->keys, found->functions);
+    if (found->indexes != 0)
+        fmt::print("{} search indexes, which Torc loads from the file and Redis ignores\n", found->indexes);
     if (found->unreadable == 0) return 0;
     fmt::print("Some keys are damaged or in a missing file, and were left out; see `torc check`\n");
     return kExitDamaged;

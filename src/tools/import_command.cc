@@ -210,6 +210,7 @@ Result<int> import_file(const ImportOptions& options) {
     }
     fmt::print("{} keys, {} commands, {} libraries of functions\n", report->keys, report->commands,
                report->functions);
+    if (report->indexes != 0) fmt::print("{} search indexes\n", report->indexes);
     if (!report->cut_off.empty()) fmt::print("{}\n", report->cut_off);
     const LeftOut& left_out = report->left_out;
     print_lines(left_out);

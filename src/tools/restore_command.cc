@@ -187,7 +187,9 @@ Result<RestorePlan> RestoreCommand::plan() {
                         "--allow-earlier restores that one",
                         time_text(ms_of_lsn(wanted_)), time_text(ms_of_lsn(*moment))));
     if (const auto dated = check_dating(*moment); !dated) return fail(dated.error());
-    return plan_restore(source_.directory(), catalog, *moment);
+    auto planned = plan_restore(source_.directory(), catalog, *moment);
+    if (planned && wanted_ != kEndOfLog) add_just_dropped_indexes(catalog, *planned);
+    return planned;
 }
 
 void RestoreCommand::say_moment(const RestorePlan& plan, const PastKeys& keys) const {
@@ -215,10 +217,11 @@ Result<RestoreReport> RestoreCommand::write(PastKeys& keys, const RestorePlan& p
     const auto show = [&bar](double part) { bar.show(part); };
     if (is_to_file())
         return restore_into_file(
-            keys, {to_, filter_, plan.functions, field_expiry_, rules_.is_dry_run, now_ms_}, show);
+            keys, {to_, filter_, plan.functions, plan.indexes, field_expiry_, rules_.is_dry_run, now_ms_},
+            show);
     const size_t queue_bytes = std::min(kMaxRestoreQueueBytes, memory_bytes_ / 8);
     auto report = restore_into_server(
-        keys, {target_, filter_, rules_, plan.functions, source_.scratch(), queue_bytes}, show);
+        keys, {target_, filter_, rules_, plan.functions, plan.indexes, source_.scratch(), queue_bytes}, show);
     if (!report && !rules_.is_dry_run)
         report.error().message +=
             ". The target may have a part of the keys; it is safe to run the command again";

@@ -12,6 +12,7 @@
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
 #include "export/function_file.h"
+#include "export/index_file.h"
 #include "keyspace/entries/position_records.h"
 
 namespace torc {
@@ -79,6 +80,8 @@ std::vector<CheckFinding> check_state_files(Disk& disk, const DirectoryFiles& fi
     };
     if (const auto sources = load_function_file(disk, files.directory); !sources)
         report(kFunctionFileName, sources.error());
+    if (const auto indexes = load_index_file(disk, files.directory); !indexes)
+        report(kIndexCatalogFileName, indexes.error());
     for (const std::string_view name : kClusterFiles)
         if (const auto bytes = load_cluster_file(disk, files.directory, name); !bytes)
             report(name, bytes.error());

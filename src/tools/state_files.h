@@ -1,5 +1,5 @@
 // Verifies the small files of a data directory that hold no keys, but whose damage stops the server from
-// starting: the function libraries, and a cluster node's identity, votes and users.
+// starting: the function libraries, the search indexes, and a cluster node's identity, votes and users.
 //
 // Thread rule: any thread. The call waits for the disk, and changes nothing.
 #pragma once

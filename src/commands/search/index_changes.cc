@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 
-#include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
@@ -36,7 +35,8 @@ Result<void> create(const IndexRequest& request, IndexDefinitions& all) {
                     fmt::format("ERR there can be at most {} indexes", IndexDefinitions::kMaxIndexes));
     auto index = parse_definition(request.args.subspan(1));
     if (!index) return fail(index.error());
-    if (index->skips_initial_scan && request.client.user != kPeerUser)
+    // An index from Redis may have this option, which a restart of Redis would undo too.
+    if (index->skips_initial_scan && request.spec.name == "ft.create")
         return fail(ErrorKind::invalid,
                     "ERR SKIPINITIALSCAN is not supported: an index covers all keys with its prefixes");
     if (auto allowed = request.check_access(*index, kKeyAccess); !allowed) return allowed;
@@ -48,6 +48,8 @@ Result<void> alter(const IndexRequest& request, IndexDefinitions& all) {
     const auto old = index_named(request, all, request.args[1]);
     if (!old) return fail(old.error());
     auto index = altered_definition(**old, request.args.subspan(2));
+    if (!index && index.error().message.starts_with("Duplicate field"))
+        return fail(ErrorKind::exists, index.error().message);
     if (!index) return fail(index.error());
     all.indexes[(*old)->name] = std::make_shared<const IndexDefinition>(std::move(*index));
     return {};
@@ -139,8 +141,9 @@ constexpr auto kSpecs = [] {
     std::array<CommandSpec, std::size(kRows)> specs;
     std::ranges::transform(kRows, specs.begin(), [](const Row& row) {
         const uint64_t risk = (row.flags & kMayDeleteDocuments) != 0 ? uint64_t{kCatDangerous} : 0;
-        const CommandSpec spec{row.name, row.arity, kWrite | row.flags, kCatWrite | kCatSearch | risk,
-                               {},       run};
+        // The lock of kRunsCommands orders these changes in the replicas' stream, and against snapshots.
+        const CommandSpec spec{
+            row.name, row.arity, kWrite | kRunsCommands | row.flags, kCatWrite | kCatSearch | risk, {}, run};
         return on_cluster(always_replicated(spec, replicate), Spread::index_change);
     });
     return specs;

@@ -16,6 +16,15 @@ IndexDefinitions::Definition IndexDefinitions::find(std::string_view name) const
     return index == indexes.end() ? nullptr : index->second;
 }
 
+std::vector<SavedIndex> IndexDefinitions::saved() const {
+    std::map<std::string_view, std::vector<std::string>> aliases_of;
+    for (const auto& [alias, name] : aliases) aliases_of[name].push_back(alias);
+    std::vector<SavedIndex> all;
+    all.reserve(indexes.size());
+    for (const auto& [name, index] : indexes) all.push_back({index->words, std::move(aliases_of[name])});
+    return all;
+}
+
 uint64_t digest_of(const IndexDefinition& definition) {
     uint64_t digest = 0;
     for (const std::string& word : definition.words) digest = hash64(word, digest + word.size());

@@ -9,9 +9,11 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "commands/args.h"
+#include "rdb/saved_index.h"
 
 namespace torc {
 
@@ -29,6 +31,8 @@ struct IndexDefinitions {
 
     /// Finds an index by its name or by an alias. Returns null if there is none.
     Definition find(std::string_view name) const;
+    /// The indexes, and the aliases of each, are sorted by name.
+    std::vector<SavedIndex> saved() const;
 };
 
 /// Equal definitions have the same digest on all nodes. It is never 0.

@@ -33,6 +33,25 @@ void list(Call& call) {
     for (const std::string_view name : names) call.reply.bulk(name);
 }
 
+void list_definitions(Call& call) {
+    const auto all = call.node.search()->definitions();
+    std::vector<SavedIndex> indexes = all->saved();
+    std::erase_if(indexes, [&](const SavedIndex& index) {
+        return !request_of(call).check_access(*all->find(index.name()), kKeyAccess);
+    });
+    const auto reply_list = [&call](std::string_view name, const std::vector<std::string>& words) {
+        call.reply.bulk(name);
+        call.reply.array(words.size());
+        for (const std::string& word : words) call.reply.bulk(word);
+    };
+    call.reply.array(indexes.size());
+    for (const SavedIndex& index : indexes) {
+        call.reply.map(2);
+        reply_list("arguments", index.words);
+        reply_list("aliases", index.aliases);
+    }
+}
+
 /// Passes the cursor in args[2] and args[3] to `use`, and replies with any error.
 template <class Use>
 void with_cursor(Call& call, const Use& use) {
@@ -84,6 +103,8 @@ constexpr CommandSpec kRows[] = {
     query_row("ft.info", 2, query<parse_info_query, true>),
     query_row("ft.tagvals", 3, query<parse_tag_values_query>),
     {"ft._list", 1, kReadonly, kReadsIndex, {}, list},
+    // Outside the category kCatSearch it isn't routed, so that an export needs no majority.
+    {"ft._definitions", 1, kReadonly, kCatRead, {}, list_definitions},
     {"ft.cursor", -2, 0, kCatSearch, {}, nullptr, kCursorCommands},
 };
 

@@ -85,8 +85,9 @@ Result<void> load_files(Node& node, CommandPipe& pipe, const ChosenFiles& files)
                     fmt::format("{}: {} of {} entries can't be imported; the first error: {}", paths,
                                 refusals.losses, pipe.sent(), refusals.first_loss));
     if (!report->cut_off.empty()) log_warning("{}", report->cut_off);
-    log_notice("{} keys, {} commands and {} libraries read in {:.1f} seconds", report->keys, report->commands,
-               report->functions, static_cast<double>(system_clock().monotonic_ns() - began_ns) / 1e9);
+    log_notice("{} keys, {} commands, {} libraries and {} search indexes read in {:.1f} seconds",
+               report->keys, report->commands, report->functions, report->indexes,
+               static_cast<double>(system_clock().monotonic_ns() - began_ns) / 1e9);
     return record_left_out(node, report->left_out);
 }
 

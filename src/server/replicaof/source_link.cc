@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/config/config.h"
 #include "base/io/disk.h"
 #include "base/io/log.h"
+#include "base/text/ascii.h"
 #include "base/time.h"
 #include "commands/node_view.h"
 #include "commands/persistence.h"
@@ -226,16 +228,35 @@ Result<void> SourceLink::apply(const std::vector<std::string_view>& words) {
     if (renames_or_copies(words) &&
         (place_.node.left_out().keys() != 0 || place_.node.following().facts().refused != 0))
         if (auto sent = pipe_->send({"DEL", words[2]}); !sent) return sent;
-    return pipe_->send(words);
+    if (word_is(words[0], "multi") || word_is(words[0], "exec")) in_transaction_ = word_is(words[0], "multi");
+    if (changes_index(words[0]) && words.size() > 1)
+        index_changes_.emplace_back(words.begin(), words.end());
+    else if (auto sent = pipe_->send(words); !sent)
+        return sent;
+    return in_transaction_ || index_changes_.empty() ? Result<void>() : change_indexes();
+}
+
+/// Each runs by itself, after its transaction, so that a refusal can name the index.
+Result<void> SourceLink::change_indexes() {
+    for (const std::vector<std::string>& words : std::exchange(index_changes_, {})) {
+        const auto reply = pipe_->ask(CommandPipe::Words(words.begin(), words.end()));
+        if (!reply) return fail(reply.error());
+        if (reply->starts_with('-') && !note_loss(error_text_of(*reply)))
+            leave_out(LeftOutItem::refused_index(words[0], words[1], error_text_of(*reply)));
+    }
+    return {};
+}
+
+/// Returns false unless the error is one of kLosses.
+bool SourceLink::note_loss(std::string_view error) {
+    if (std::ranges::none_of(kLosses, [error](std::string_view loss) { return error.starts_with(loss); }))
+        return false;
+    if (lost_.empty()) lost_ = error;
+    return true;
 }
 
 void SourceLink::on_refusal(std::string_view text) {
-    const auto is_loss = [text](std::string_view loss) { return text.starts_with(loss); };
-    if (std::ranges::any_of(kLosses, is_loss)) {
-        if (lost_.empty()) lost_ = text;
-        return;
-    }
-    if (!leave_out(LeftOutItem::refused_change(text)))
+    if (!note_loss(text) && !leave_out(LeftOutItem::refused_change(text)))
         place_.refusals.say(
             fmt::format("A change from {}:{} is left out: {}", primary_.host, primary_.port, text));
 }
@@ -313,8 +334,8 @@ Result<void> SourceLink::read_snapshot() {
     const auto report = RedisImport(*pipe_, [this](double) { send_keepalive(); }).run({snapshot_path_});
     if (!report) return fail(report.error());
     if (!lost_.empty()) return fail(ErrorKind::refused, lost_);
-    log_notice("Loaded {} keys and {} libraries from {}:{}", report->keys, report->functions, primary_.host,
-               primary_.port);
+    log_notice("Loaded {} keys, {} libraries and {} search indexes from {}:{}", report->keys,
+               report->functions, report->indexes, primary_.host, primary_.port);
     (void)record_left_out(place_.node, report->left_out);
     place_.node.following().report(primary_.number,
                                    [&](FollowFacts& facts) { facts.refused += report->left_out.size(); });

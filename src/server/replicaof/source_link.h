@@ -68,6 +68,8 @@ class SourceLink {
     void send_keepalive();
 
     Result<void> connect_inside();
+    Result<void> change_indexes();
+    bool note_loss(std::string_view error);
     void on_refusal(std::string_view text);
     bool leave_out(const LeftOutItem& item);
     Result<void> apply(const std::vector<std::string_view>& words);
@@ -88,6 +90,8 @@ class SourceLink {
     bool was_up_ = false, had_snapshot_ = false;
     bool step_failed_ = false;  // the received data ended the link, and not a lost connection
     SyncedOffset synced_;
+    bool in_transaction_ = false;
+    std::vector<std::vector<std::string>> index_changes_;  // that wait for its end
     LeftOut named_;  // the stream's skipped items that have been recorded
 
     std::mutex inside_mutex_;  // for break_off()

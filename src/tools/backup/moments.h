@@ -58,7 +58,7 @@ struct MomentFiles {
     std::vector<MomentFile> base_files;  // all that base.manifest lists, without hint files
     /// The log after the base, in order. Only the last segment can have records after the time.
     std::vector<MomentSegment> log;
-    std::string functions;  // as FUNCTION DUMP returns them
+    std::string functions;  // as in Chain
 };
 
 /// The files that give the node's data at a time that the chain covers. corrupt: one is missing, has another

@@ -20,6 +20,8 @@ Result<RestoreReport> write_past_keys(PastKeys& keys, const FileRestore& restore
     if (restore.filter.takes_all()) {
         for (const std::string& source : restore.functions) out.add_function(source);
         report.libraries_written.count = restore.functions.size();
+        out.add_indexes(restore.indexes);
+        report.indexes_written.count = restore.indexes.size();
     }
     const auto add = [&](unsigned db, std::string_view key, const PastValue& value) -> Result<void> {
         if (!report.admits(db, key, value)) return {};

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "rdb/saved_index.h"
 #include "tools/restore/past_keys.h"
 #include "tools/restore/restore_report.h"
 
@@ -17,8 +18,9 @@ struct FileRestore {
     enum class FieldExpiry : uint8_t { refuse, drop, keep };
 
     std::string path;  // an existing file is replaced
-    KeyFilter filter;  // functions are restored only if it takes all keys
+    KeyFilter filter;  // functions and indexes are restored only if it takes all keys
     std::vector<std::string> functions;
+    std::vector<SavedIndex> indexes;
     FieldExpiry field_expiry = FieldExpiry::refuse;
     bool is_dry_run = false;
     int64_t now_ms = 0;

@@ -12,20 +12,40 @@
 namespace torc {
 namespace {
 
-/// Libraries reach the nodes of a cluster one by one, so this takes the set that most of them had.
-Result<std::vector<std::string>> agreed_functions(const std::vector<PlannedNode>& nodes) {
-    std::map<std::vector<std::string>, unsigned> votes;
-    std::vector<std::string> agreed;
+struct NotedDefinitions {
+    std::vector<SavedIndex> indexes;
+    std::vector<std::string> functions;
+
+    auto operator<=>(const NotedDefinitions&) const = default;
+};
+
+/// Libraries and indexes reach the nodes of a cluster one by one, so this takes those that most of them had.
+Result<NotedDefinitions> agreed_definitions(const std::vector<PlannedNode>& nodes) {
+    std::map<NotedDefinitions, unsigned> votes;
+    NotedDefinitions agreed;
     for (const PlannedNode& node : nodes) {
-        auto sources =
-            node.files.functions.empty() ? std::vector<std::string>() : read_functions(node.files.functions);
+        std::string_view note = node.files.functions;
+        std::vector<SavedIndex> indexes = take_saved_indexes(note);
+        auto sources = note.empty() ? std::vector<std::string>() : read_functions(note);
         if (!sources)
             return fail(ErrorKind::corrupt, "the functions can't be read: " + sources.error().message);
         std::ranges::sort(*sources);
-        const unsigned count = ++votes[*sources];
-        if (count > votes[agreed]) agreed = std::move(*sources);
+        NotedDefinitions noted{std::move(indexes), std::move(*sources)};
+        const unsigned count = ++votes[noted];
+        if (count > votes[agreed]) agreed = std::move(noted);
     }
     return agreed;
+}
+
+/// Adds what of `index` has a free name.
+void add_unless_taken(SavedIndex index, std::vector<SavedIndex>& all) {
+    const auto is_taken = [&all](const std::string& name) {
+        return std::ranges::any_of(all, [&name](const SavedIndex& other) {
+            return other.name() == name || std::ranges::contains(other.aliases, name);
+        });
+    };
+    std::erase_if(index.aliases, is_taken);
+    if (!is_taken(index.name())) all.push_back(std::move(index));
 }
 
 }  // namespace
@@ -55,10 +75,26 @@ Result<RestorePlan> plan_restore(const std::string& directory, const Catalog& ca
         if (!files) return fail(files.error());
         plan.nodes.push_back({catalog.is_cluster ? chain->node : 0, std::move(*files)});
     }
-    auto functions = agreed_functions(plan.nodes);
-    if (!functions) return fail(functions.error());
-    plan.functions = std::move(*functions);
+    auto definitions = agreed_definitions(plan.nodes);
+    if (!definitions) return fail(definitions.error());
+    plan.functions = std::move(definitions->functions);
+    plan.indexes = std::move(definitions->indexes);
     return plan;
+}
+
+void add_just_dropped_indexes(const Catalog& catalog, RestorePlan& plan) {
+    constexpr int64_t kJustBeforeMs = 2000;
+    const int64_t moment_ms = ms_of_lsn(plan.moment);
+    const auto found = moment_at(catalog, moment_ms);
+    if (!found) return;
+    for (const CatalogChain* const chain : found->chains)
+        for (const auto& [earlier, later] :
+             chain->chain.functions | std::views::pairwise | std::views::reverse) {
+            if (later.time_ms > moment_ms || later.time_ms < moment_ms - kJustBeforeMs) continue;
+            std::string_view note = earlier.bytes;
+            for (SavedIndex& index : take_saved_indexes(note))
+                add_unless_taken(std::move(index), plan.indexes);
+        }
 }
 
 }  // namespace torc

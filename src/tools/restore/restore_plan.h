@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "rdb/saved_index.h"
 #include "tools/backup/moments.h"
 
 namespace torc {
@@ -22,6 +23,7 @@ struct RestorePlan {
     std::vector<PlannedNode> nodes;
     std::shared_ptr<const RingTable> ring;  // null for a single server
     std::vector<std::string> functions;
+    std::vector<SavedIndex> indexes;
     std::vector<NodeId> missing;  // members that hold keys, but whose logs don't reach the moment
 };
 
@@ -32,5 +34,9 @@ Result<Lsn> reachable_moment(const std::vector<TimeWindow>& windows, Lsn wanted)
 /// `moment` must be reachable. ErrorKind::corrupt names a file that is missing or has another size. The
 /// files' contents are verified by cut_log().
 Result<RestorePlan> plan_restore(const std::string& directory, const Catalog& catalog, Lsn moment);
+
+/// Adds the search indexes that were dropped just before the plan's moment. A flush drops them at a slightly
+/// different time than it deletes the keys, and a restore that undoes the flush must have both.
+void add_just_dropped_indexes(const Catalog& catalog, RestorePlan& plan);
 
 }  // namespace torc

@@ -26,6 +26,12 @@ constexpr ReportLine kReportLines[] = {
      "libraries differ in the target and were kept (--replace overwrites them)",
      "libraries differ in the target and would be kept (--replace overwrites them)"},
     {&RestoreReport::libraries_deleted, "other libraries deleted", "other libraries would be deleted"},
+    {&RestoreReport::indexes_written, "search indexes restored", "search indexes would be restored"},
+    {&RestoreReport::indexes_kept,
+     "search indexes or aliases differ in the target and were kept (--replace overwrites them)",
+     "search indexes or aliases differ in the target and would be kept (--replace overwrites them)"},
+    {&RestoreReport::indexes_deleted, "other search indexes or aliases deleted",
+     "other search indexes or aliases would be deleted"},
 };
 
 }  // namespace

@@ -11,7 +11,7 @@
 
 namespace torc {
 
-/// A number of keys or libraries, with a few of their names.
+/// A number of keys, libraries or indexes, with a few of their names.
 struct NamedCount {
     static constexpr size_t kMaxExamples = 5;
 
@@ -34,6 +34,7 @@ struct RestoreReport {
     NamedCount refused;  // by the target
     uint64_t expired_fields = 0;
     NamedCount libraries_written, libraries_kept, libraries_deleted;
+    NamedCount indexes_written, indexes_kept, indexes_deleted;
 
     /// Counts what is left out of the value. Returns false if that is all of it.
     bool admits(unsigned db, std::string_view key, const PastValue& value);

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "engine/format/segment_file.h"
 #include "tools/restore/batch_sender.h"
+#include "tools/restore/index_restore.h"
 #include "tools/restore/scratch_directory.h"
 
 namespace torc {
@@ -257,6 +258,9 @@ Result<RestoreReport> TargetRestorer::run(const PastKeys::Progress& progress) {
     const auto info = link_.call(0, {"INFO", "cluster"});
     is_cluster_ = info ? is_cluster_info(info->text) : hello && (*hello)["mode"].text == "cluster";
     if (auto done = restore_functions(); !done) return fail(done.error());
+    if (restore_.filter.takes_all())
+        if (auto done = restore_indexes(link_, restore_.indexes, rules_, report_); !done)
+            return fail(done.error());
     if (auto done = restore_keys(progress); !done) return fail(done.error());
     if (rules_.deletes_others && keys_.losses().empty())
         if (auto done = delete_others(); !done) return fail(done.error());

@@ -1,5 +1,5 @@
-// Restores past keys into a running server or cluster: first the functions, then the keys, and then it
-// deletes the others if it may.
+// Restores past keys into a running server or cluster: first the functions and search indexes, then the keys,
+// and then it deletes the others if it may.
 //
 // The target gets plain values by ordinary commands. Cells would lose against the tombstones of the very
 // deletion that is to be undone. A restore isn't atomic, and is safe to repeat.
@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "rdb/saved_index.h"
 #include "tools/restore/key_batch.h"
 #include "tools/restore/past_keys.h"
 
@@ -17,9 +18,10 @@ namespace torc {
 
 struct ServerRestore {
     ServerAccess target;
-    KeyFilter filter;  // functions are restored only if it takes all keys
+    KeyFilter filter;  // functions and indexes are restored only if it takes all keys
     WriteRules rules;
     std::vector<std::string> functions;
+    std::vector<SavedIndex> indexes;
     std::string scratch;     // a folder for working files
     size_t queue_bytes = 0;  // see BatchSender
 };

@@ -3,24 +3,27 @@
 #include "base/config/config.h"
 #include "base/time.h"
 #include "commands/functions.h"
+#include "commands/node_view.h"
+#include "commands/search/search_access.h"
 #include "keyspace/key_news.h"
 #include "rdb/rdb_writer.h"
 
 namespace torc {
 
-Snapshots::Snapshots(Store& store, const Config& config, const Clock& clock, const Functions& functions,
+Snapshots::Snapshots(Store& store, const Config& config, const Clock& clock, NodeView& node,
                      std::atomic<unsigned>& listeners)
     : for_followers(store, pages),
       for_save(store, pages),
       config_(config),
       clock_(clock),
-      functions_(functions),
+      node_(node),
       listeners_(listeners) {}
 
 void Snapshots::begin(Snapshot& snapshot, RdbWriter& out, bool field_expiry) {
     const int64_t now_ms = clock_.wall_ms();
     out.begin(now_ms);
-    for (const auto& library : functions_.libraries()) out.add_function(library->code);
+    for (const auto& library : node_.functions().libraries()) out.add_function(library->code);
+    out.add_indexes(node_.search()->definitions()->saved());
     const auto databases = static_cast<unsigned>(config_.live.databases.load());
     const bool compress = config_.text("rdbcompression") != "no";
     snapshot.begin({&out, databases, now_ms, compress, field_expiry});

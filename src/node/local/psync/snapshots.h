@@ -12,20 +12,20 @@ namespace torc {
 
 class Clock;
 class Config;
-class Functions;
+class NodeView;
 
 class Snapshots final : public PastValues {
   public:
     /// `listeners`: the keyspace reads there whether it has to keep the values that commands overwrite.
-    Snapshots(Store& store, const Config& config, const Clock& clock, const Functions& functions,
+    Snapshots(Store& store, const Config& config, const Clock& clock, NodeView& node,
               std::atomic<unsigned>& listeners);
 
     /// Each PageOverlay that changes values of a single server must report to it.
     PageSnapshots pages;
     Snapshot for_followers, for_save;
 
-    /// Writes the file's head and the functions to `out`, and begins `snapshot`, one of the two above. All
-    /// shards are locked: this is the moment that the file shows.
+    /// Writes the file's head, functions and search indexes to `out`, and begins `snapshot`, one of the two
+    /// above. All shards are locked: this is the moment that the file shows.
     void begin(Snapshot& snapshot, RdbWriter& out, bool field_expiry);
     /// Once for each begin(), after the snapshot's last step.
     void note_end();
@@ -36,7 +36,7 @@ class Snapshots final : public PastValues {
   private:
     const Config& config_;
     const Clock& clock_;
-    const Functions& functions_;
+    NodeView& node_;
     std::atomic<unsigned>& listeners_;
     std::mutex mutex_;
     unsigned running_ = 0;

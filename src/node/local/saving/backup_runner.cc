@@ -8,6 +8,7 @@
 #include "engine/maintenance/backup.h"
 #include "engine/table/table.h"
 #include "export/function_file.h"
+#include "export/index_file.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/shared_users.h"
 #include "node/local/core/worker_core.h"
@@ -25,7 +26,8 @@ constexpr int64_t kSavePointRetryMs = 60'000;
 /// A table that was deleted while the server had it open can still be read, so a merge restores it.
 void rewrite_if_open(Store& store, std::string_view file_name) {
     for (ShardId shard = 0; shard < kShards; ++shard)
-        if (const auto table = store.table_reader(shard); table != nullptr && table->id() == table_id_of(file_name))
+        if (const auto table = store.table_reader(shard);
+            table != nullptr && table->id() == table_id_of(file_name))
             store.rewrite_table_soon(shard);
 }
 
@@ -162,7 +164,7 @@ Result<void> BackupRunner::begin_backup() {
     const bool only_for_this = !node_.store->log_enabled();
     Result<void> logged;
     if (only_for_this) logged = node_.store->set_log_enabled(true);
-    const std::string_view others[] = {kFunctionFileName, kNumberingFileName};
+    const std::string_view others[] = {kFunctionFileName, kIndexCatalogFileName, kNumberingFileName};
     const std::string target = backup_path(disk, node_.store->segments().directory(), began_ms_);
     auto job = logged ? BackupJob::begin(node_.store->segments(), node_.store->log(), target, others)
                       : fail(logged.error());
@@ -249,7 +251,8 @@ Result<void> BackupRunner::retire_append_only_files() {
     const std::lock_guard guard(retire_mutex_);
     Disk& disk = node_.environment.disk;
     for (const std::string& path : redis_append_only_files(disk, node_.config))
-        if (auto renamed = rename_to_stale(disk, node_.config, path, "Torc writes no append-only files"); !renamed)
+        if (auto renamed = rename_to_stale(disk, node_.config, path, "Torc writes no append-only files");
+            !renamed)
             return fail(renamed.error().kind, "ERR " + renamed.error().message);
     return {};
 }

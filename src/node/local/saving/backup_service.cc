@@ -43,7 +43,13 @@ BackupService::BackupService(NodeCore& node)
               node.environment.random_seed + static_cast<uint64_t>(node.environment.clock.wall_us())) {}
 
 void BackupService::start(bool has_gaps) {
-    keeper_.start(has_gaps, dumped_functions());
+    std::string definitions;
+    {
+        const std::lock_guard guard(mutex_);
+        definition_notes_.clear();  // those of the start lack what was read after them
+        definitions = dumped_definitions();
+    }
+    keeper_.start(has_gaps, std::move(definitions));
     const std::string path = path_in(node_.store->segments().directory(), kLastBackupFileName);
     if (!node_.environment.disk.exists(path)) return;
     const std::string text = read_file(node_.environment.disk, path).value_or("");
@@ -53,7 +59,7 @@ void BackupService::start(bool has_gaps) {
 // ---- the maintenance thread
 
 bool BackupService::step(bool is_disk_short) {
-    archive_functions();
+    archive_definitions();
     serve_seals();
     std::optional<Lsn> pinned_from;
     {
@@ -73,11 +79,11 @@ bool BackupService::step(bool is_disk_short) {
     return !is_disk_short && keeper_.has_chains();
 }
 
-void BackupService::archive_functions() {
+void BackupService::archive_definitions() {
     std::vector<ChainNote> notes;
     {
         const std::lock_guard guard(mutex_);
-        notes.swap(function_notes_);
+        notes.swap(definition_notes_);
     }
     for (ChainNote& note : notes) keeper_.note_functions(std::move(note));
 }
@@ -90,7 +96,7 @@ void BackupService::serve_seals() {
     }
     if (wanted.empty()) return;
     const auto sealed = keeper_.seal(std::ranges::any_of(wanted, &WantedSeal::with_base));
-    archive_functions();
+    archive_definitions();
     Result<std::string> answer = keeper_.encoded_history();
     if (!sealed) answer = fail(sealed.error().kind, "ERR " + sealed.error().message);
     for (const WantedSeal& seal : wanted) {
@@ -152,21 +158,31 @@ Result<void> BackupService::close_lease(int64_t lease) {
     return leases_.close(lease);
 }
 
-std::string BackupService::dumped_functions() const {
+std::string BackupService::dumped_definitions() const {
     const Functions::Libraries libraries = node_.view->functions().libraries();
     std::vector<std::string_view> sources;
     sources.reserve(libraries.size());
     for (const auto& library : libraries) sources.emplace_back(library->code);
-    return dump_functions(sources, true);
+    return encoded_indexes_ + dump_functions(sources, true);
 }
 
 void BackupService::note_functions() {
-    ChainNote note{log_clock_ms(node_), dumped_functions()};
     const std::lock_guard guard(mutex_);
+    note_definitions();
+}
+
+void BackupService::note_indexes(std::string encoded) {
+    const std::lock_guard guard(mutex_);
+    encoded_indexes_ = std::move(encoded);
+    note_definitions();
+}
+
+void BackupService::note_definitions() {
+    ChainNote note{log_clock_ms(node_), dumped_definitions()};
     // A moment is a millisecond, so only the last version of each can be restored.
-    if (!function_notes_.empty() && function_notes_.back().time_ms == note.time_ms)
-        function_notes_.pop_back();
-    function_notes_.push_back(std::move(note));
+    if (!definition_notes_.empty() && definition_notes_.back().time_ms == note.time_ms)
+        definition_notes_.pop_back();
+    definition_notes_.push_back(std::move(note));
 }
 
 // ---- requests

@@ -47,6 +47,7 @@ class BackupService final : public BackupAccess {
     Result<std::string> take_answer(ClientState& client) override;
     Result<void> begin_cluster_rdb(ClientState& client) override;
     void note_functions() override;
+    void note_indexes(std::string encoded) override;
 
   private:
     /// Identifies a request. CLIENT UNBLOCK lets a client ask again before its last request is done.
@@ -67,8 +68,10 @@ class BackupService final : public BackupAccess {
     Result<void> answer_from_disk_pool(ClientState& client, int64_t lease,
                                        std::function<Result<std::string>()> work);
     void deliver(const Ticket& ticket, Result<std::string> answer);
-    std::string dumped_functions() const;
-    void archive_functions();
+    /// The caller of these two holds mutex_.
+    std::string dumped_definitions() const;
+    void note_definitions();
+    void archive_definitions();
     void serve_seals();
     bool serve_early_base();
     void store_done_time();
@@ -86,7 +89,8 @@ class BackupService final : public BackupAccess {
     bool has_tried_early_base_ = false;
     uint64_t tickets_ = 0;
     std::vector<WantedSeal> wanted_seals_;
-    std::vector<ChainNote> function_notes_;  // that the archive doesn't have yet
+    std::string encoded_indexes_;
+    std::vector<ChainNote> definition_notes_;  // that the archive doesn't have yet
 };
 
 }  // namespace torc

@@ -5,9 +5,9 @@
 
 #include "engine/format/manifest.h"
 #include "export/function_file.h"
+#include "export/index_file.h"
 #include "node/local/core/left_out_file.h"
 #include "node/local/saving/redis_files.h"
-#include "node/local/search/index_catalog.h"
 
 namespace torc {
 

@@ -4,25 +4,16 @@
 #include <vector>
 
 #include "base/io/log.h"
-#include "cluster/wire/wire.h"
 
 namespace torc {
 namespace {
 namespace index_catalog_cc {
 
-constexpr char kIndex = 'i', kAlias = 'a';
-
-std::string encode_definition(const IndexDefinition& index) {
-    WireWriter out;
-    for (const std::string& word : index.words) out.string(word);
-    return out.take();
-}
+constexpr char kIndex = kIndexEntryMark, kAlias = kAliasEntryMark;
 
 Result<IndexDefinition> decode_definition(std::string_view text) {
-    WireReader in(text);
-    std::vector<std::string_view> words;
-    while (in.ok() && in.left() != 0) words.push_back(in.string(text.size()));
-    if (!in.ok() || words.empty()) return fail(ErrorKind::corrupt, "its bytes are malformed");
+    const std::vector<std::string_view> words = decode_index_entry(text);
+    if (words.empty()) return fail(ErrorKind::corrupt, "its bytes are malformed");
     return parse_definition(words);
 }
 
@@ -54,7 +45,7 @@ void IndexCatalog::note_differences(const IndexDefinitions& next) {
     for (const auto& [alias, name] : latest_.aliases)
         if (!next.aliases.contains(alias)) note(kAlias + alias, std::nullopt);
     for (const auto& [name, index] : next.indexes)
-        if (latest_.find(name) != index) note(kIndex + name, encode_definition(*index));
+        if (latest_.find(name) != index) note(kIndex + name, encode_index_entry(index->words));
     for (const auto& [alias, name] : next.aliases) note(kAlias + alias, name);
 }
 

@@ -1,7 +1,6 @@
 // Stores the definitions of search indexes and their aliases, and merges them with those of other nodes.
 //
-// An entry is named "i" and an index's name, with the words of its definition as length-prefixed strings, or
-// "a" and an alias, with the index's name.
+// export/index_file.h describes the entries.
 //
 // Thread rule: any thread. An error's message is a whole error reply.
 #pragma once
@@ -14,11 +13,10 @@
 #include <string_view>
 
 #include "commands/search/search_access.h"
+#include "export/index_file.h"
 #include "node/local/core/replicated_map.h"
 
 namespace torc {
-
-inline constexpr std::string_view kIndexCatalogFileName = "search-indexes";
 
 class IndexCatalog final : public ReplicatedMap {
   public:

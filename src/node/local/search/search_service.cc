@@ -1,11 +1,15 @@
 #include "node/local/search/search_service.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <ranges>
 #include <utility>
 
 #include "base/io/log.h"
+#include "commands/backup_access.h"
 #include "commands/call.h"
+#include "commands/node_view.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/routed_search.h"
@@ -47,6 +51,16 @@ SearchService::SearchService(NodeCore& node)
       graphs_(node.environment.disk, node.environment.clock, node.config.text("dir")),
       trouble_(node.environment.clock) {}
 
+/// A single server has no other nodes to get the definitions from.
+Result<void> SearchService::open() {
+    const Result<void> opened = catalog_.open();
+    if (opened || opened.error().kind != ErrorKind::corrupt || node_.cluster != nullptr) return opened;
+    return fail(ErrorKind::corrupt,
+                fmt::format("{}/{}: damaged. Restore it from a backup, or move it away and create the search "
+                            "indexes again",
+                            node_.config.text("dir"), kIndexCatalogFileName));
+}
+
 void SearchService::load() {
     if (!indexer_.has_indexes()) return;
     indexer_.follow_database();
@@ -69,6 +83,7 @@ void SearchService::adopt(const IndexDefinitions& definitions) {
             cursors_.erase_all_of(kept->definition().name);
     indexer_.set_definitions(definitions.indexes | std::views::values |
                              std::ranges::to<Indexer::Definitions>());
+    node_.view->backup_access()->note_indexes(encode_saved_indexes(definitions.saved()));
 }
 
 Result<void> SearchService::change(const Edit& edit) {

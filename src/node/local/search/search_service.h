@@ -33,7 +33,7 @@ class SearchService final : public SearchAccess {
     explicit SearchService(NodeCore& node);
 
     /// Reads the definitions.
-    Result<void> open() { return catalog_.open(); }
+    Result<void> open();
     /// Builds the indexes once the data is loaded. It blocks.
     void load();
     /// Ends the work of search threads soon.

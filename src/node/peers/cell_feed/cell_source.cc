@@ -11,6 +11,8 @@
 #include "base/io/log.h"
 #include "base/result.h"
 #include "bus/worker_host.h"
+#include "commands/node_view.h"
+#include "commands/search/search_access.h"
 #include "consensus/group_table.h"
 #include "engine/all_shards_locked.h"
 #include "keyspace/cluster_state/cluster_core.h"
@@ -136,7 +138,18 @@ void CellSource::set_sent_libraries(std::optional<Functions::Libraries> librarie
     sent_libraries_ = std::move(libraries);
 }
 
+std::shared_ptr<const IndexDefinitions> CellSource::sent_indexes() const {
+    const std::lock_guard guard(sent_mutex_);
+    return sent_indexes_;
+}
+
+void CellSource::set_sent_indexes(std::shared_ptr<const IndexDefinitions> indexes) {
+    const std::lock_guard guard(sent_mutex_);
+    sent_indexes_ = std::move(indexes);
+}
+
 void CellSource::start(WorkerHost& host) {
+    set_sent_indexes(node_.view->search()->definitions());
     set_sent_libraries(functions_.libraries());
     set_sent_numbers(ring_numbers());
     host_ = &host;
@@ -169,6 +182,7 @@ Result<void> CellSource::on_timer(bool is_awaited) {
     is_sending_ = true;
     host_->run_blocking([this] {
         send_functions();
+        send_indexes();
         if (journal_.keys() != 0 || sent_numbers() != ring_numbers()) send_batch();
         is_sending_ = false;
     });
@@ -185,6 +199,22 @@ void CellSource::send_functions() {
     (void)node_.followers.publish_if(draft, [&] {
         if (!is_on()) return false;
         set_sent_libraries(libraries);
+        return true;
+    });
+}
+
+void CellSource::send_indexes() {
+    const auto sent = sent_indexes(), present = node_.view->search()->definitions();
+    if (sent == present) return;
+    const std::vector<SavedIndex> from = sent->saved(), to = present->saved();
+    const ReplicaDialect dialect = node_.followers.dialect();
+    ChangeDraft draft;
+    for (const auto& words : commands_between(from, to)) dialect.add_for_torc(draft, 0, words);
+    // The next tick tries again if a new stream has begun, or the first Torc replica has attached.
+    (void)node_.followers.publish_if(draft, [&] {
+        if (!is_on() || sent_indexes() != sent || node_.followers.dialect().has_torc != dialect.has_torc)
+            return false;
+        set_sent_indexes(present);
         return true;
     });
 }
@@ -248,6 +278,7 @@ void CellSource::begin_snapshot(RdbWriter& out, bool field_expiry) {
     const Functions::Libraries libraries = functions_.libraries();
     if (!has_sent(libraries)) set_sent_libraries(std::nullopt);  // earlier replicas have other libraries
     for (const auto& library : libraries) out.add_function(library->code);
+    out.add_indexes(sent_indexes()->saved());
     const CellDumpTerms terms{node_.config.text("rdbcompression") != "no", field_expiry, sent_numbers()};
     snapshot_.emplace(*node_.store, *node_.cluster->snapshots, journal_, out, terms);
 }

@@ -12,11 +12,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 
 #include "commands/functions.h"
+#include "commands/search/index_definitions.h"
 #include "node/local/psync/replica_source.h"
 #include "node/peers/cell_feed/cell_snapshot.h"
 #include "node/peers/cell_feed/change_journal.h"
@@ -59,6 +61,9 @@ class CellSource final : public ReplicaSource {
     bool has_sent(const Functions::Libraries& libraries) const;
     void set_sent_libraries(std::optional<Functions::Libraries> libraries);
     void send_functions();
+    std::shared_ptr<const IndexDefinitions> sent_indexes() const;
+    void set_sent_indexes(std::shared_ptr<const IndexDefinitions> indexes);
+    void send_indexes();
     void send_batch();
     /// Returns false if a snapshot has begun meanwhile, so that the batch must be sent without deltas.
     bool publish(const ChangeBatch& batch, const Epoch& taken, const DatabaseNumbers& numbers,
@@ -77,7 +82,8 @@ class CellSource final : public ReplicaSource {
     std::atomic<uint64_t> lost_stream_{UINT64_MAX};  // the Epoch::stream of a batch that couldn't be sent
     mutable std::mutex sent_mutex_;
     DatabaseNumbers sent_numbers_;  // at the end of the stream, where a snapshot begins too
-    std::optional<Functions::Libraries> sent_libraries_;  // nothing if the replicas may have different ones
+    std::shared_ptr<const IndexDefinitions> sent_indexes_;  // there too
+    std::optional<Functions::Libraries> sent_libraries_;    // nothing if the replicas may have different ones
 
     std::atomic<bool> is_sending_{false};
     // ---- used by the task that `is_sending_` stands for, and by on_timer() while there is none
