@@ -47,8 +47,8 @@ namespace torc {
 namespace {
 
 constexpr unsigned kWarmBudget = 512;  // keys per step
-/// A log that no reply waits for is written when it has waited this long. The wait begins and ends with a
-/// sync step, once a second, so a change reaches the file within the five seconds that the manual promises.
+/// A log that no reply waits for is written when it has waited this long. The wait begins and ends with a sync
+/// step, once a second, so a change reaches the file within the five seconds that the manual promises.
 constexpr int64_t kLeisureMs = 3000;
 constexpr int64_t kMaxSnapshotAgeMs = 2500;
 
@@ -430,8 +430,7 @@ Result<void> Node::open_store() {
 
 void Node::watch_settings() {
     NodeCore& node = *core_;
-    keep_applied(node.config,
-                 {"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"},
+    keep_applied(node.config, {"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"},
                  [&node] { apply_memory_policy(*node.store, node.config.live); });
     keep_applied(node.config, UsageStats::kDirectives, [&node] { node.usage->configure(node.config); });
     keep_applied(node.config, {"notify-keyspace-events", "tracking-table-max-keys"}, [&node] {
@@ -645,8 +644,8 @@ void Node::restore_damaged(const std::string& key) {
     });
 }
 
-// ---- Linearizable keys keep the log on until the next start, whatever `appendonly` says. Without it,
-// replicas that restart in turn would forget committed entries.
+// ---- Linearizable keys keep the log on until the next start, whatever `appendonly` says. Without it, replicas
+// that restart in turn would forget committed entries.
 
 void Node::require_log_at_start() {
     const Config& config = core_->config;

@@ -11,7 +11,7 @@ TEST(LeftOut, CountsAllKeysAndNamesAnIndexAfterManyOfThem) {
         EXPECT_TRUE(left_out.add(LeftOutItem::unsupported_command("TS.ADD", std::to_string(i))));
     EXPECT_FALSE(left_out.add(LeftOutItem::unsupported_key("7", "TSDB-TYPE")));
     EXPECT_FALSE(left_out.add_bounded(LeftOutItem::unsupported_key("new", "array")));
-    left_out.add(LeftOutItem::unsupported_command("FT.CREATE", "books"));
+    left_out.add(LeftOutItem::refused_index("FT._CREATEIFNX", "books", "ERR FILTER is not supported"));
     EXPECT_EQ(left_out.keys(), LeftOut::kMaxNamed + 5);
     const std::vector<std::string> lines = left_out.lines();
     ASSERT_EQ(lines.size(), LeftOut::kMaxNamed + 2);

@@ -28,9 +28,9 @@ std::string module_aux(std::string_view module, std::string_view fields) {
 std::string described(std::string_view module, std::string_view fields) {
     const std::string bytes = module_aux(module, fields);
     PayloadReader in(bytes);
-    const auto things = describe_module_aux(in);
+    const auto aux = read_module_aux(in);
     EXPECT_TRUE(in.at_end());
-    return fmt::format("{}", fmt::join(things.value(), "; "));
+    return fmt::format("{}", fmt::join(aux.value().skipped, "; "));
 }
 
 TEST(ModuleAux, EmptyDataIsNoLoss) {
@@ -38,11 +38,11 @@ TEST(ModuleAux, EmptyDataIsNoLoss) {
     EXPECT_EQ(described("ft_index0", "0"), "");
 }
 
-TEST(ModuleAux, IndexesAreNamedAsFarAsThatIsCertain) {
+TEST(ModuleAux, IndexesOfAnUnknownLayoutAreNamedAsFarAsThatIsCertain) {
     EXPECT_EQ(described("ft_index0", "2 a 9 1 title 0 1 0 b 9 1 title 0 1 0"),
-              R"(The search index "a"; The search index "b")");
+              R"(The search index "a" (format version 1); The search index "b" (format version 1))");
     EXPECT_EQ(described("ft_index0", "2 a 9 1 title 0 1 0 prefix 0 1 language 0 b 9 1 title 0 1 0"),
-              R"(The search index "a", with 1 more,)");
+              R"(The search index "a" (format version 1), with 1 more,)");
     EXPECT_EQ(described("ft_index0", "1 unknown layout"),
               R"(The data of the module "ft_index0" (search indexes))");
 }
@@ -51,7 +51,7 @@ TEST(ModuleAux, CutDataIsMalformed) {
     const std::string bytes = module_aux("ft_index0", "1 a 9 1 title");
     for (size_t size = 0; size < bytes.size(); ++size) {
         PayloadReader in(std::string_view(bytes).substr(0, size));
-        EXPECT_FALSE(describe_module_aux(in)) << size;
+        EXPECT_FALSE(read_module_aux(in)) << size;
     }
 }
 

@@ -49,12 +49,12 @@ struct Config::Impl {
     // One set() or rewrite() at a time; the hooks of set() run under it and may read values.
     std::mutex change_mutex;
     mutable std::shared_mutex values_mutex;
-    std::vector<std::string> values;   // by index in all_directives()
+    std::vector<std::string> values;  // by index in all_directives()
     std::set<const Directive*> given;  // under values_mutex
     std::map<std::string, std::function<Result<void>()>, std::less<>> hooks;
     std::string file_path;
     std::map<const Directive*, std::string> value_warnings;  // changed only by load()
-    int64_t automatic_limit_bytes = 0;                       // under values_mutex
+    int64_t automatic_limit_bytes = 0;  // under values_mutex
 
     std::string value(const Directive& directive) const {
         std::shared_lock lock(values_mutex);
@@ -75,8 +75,7 @@ struct Config::Impl {
             const int64_t bytes = std::stoll(values[index_of(*find_directive(name))]);
             return configured != 0 ? bytes : std::min(bytes, automatic_limit_bytes / share);
         };
-        // Under an rlimit the unused part of a buffer counts too, and each buffer needs one free range of
-        // addresses.
+        // Under an rlimit the unused part of a buffer counts too, and each buffer needs one free range of addresses.
         const bool has_rlimit = heap_address_limit_bytes().has_value();
         live.client_query_buffer_limit_bytes = bounded("client-query-buffer-limit", has_rlimit ? 8 : 3);
         live.max_reply_bytes = bounded("max-reply-size", has_rlimit ? 6 : 3);

@@ -72,13 +72,12 @@ struct ChainFile {
 struct Chain {
     uint64_t id = 0;
     ChainPosition start;
-    int64_t until_ms = 0;           // the chain has every change that the node had made by then
-    bool is_ended = false;          // nothing will be appended
-    std::vector<ChainBase> bases;   // oldest first, as all of these; each lies at a position of the chain
-    std::vector<ChainSegment> log;  // without a gap from `start` on
-    std::vector<ChainNote>
-        functions;                 // the search indexes (rdb/saved_index.h), and then FUNCTION DUMP's reply
-    std::vector<ChainNote> rings;  // as encode_ring() returns them, and MisdatedTimes
+    int64_t until_ms = 0;              // the chain has every change that the node had made by then
+    bool is_ended = false;             // nothing will be appended
+    std::vector<ChainBase> bases;      // oldest first, as all of these; each lies at a position of the chain
+    std::vector<ChainSegment> log;     // without a gap from `start` on
+    std::vector<ChainNote> functions;  // encode_saved_indexes(), and then the reply of FUNCTION DUMP
+    std::vector<ChainNote> rings;      // as encode_ring() returns them, and MisdatedTimes
 
     ChainPosition end() const;
     bool has_position(const ChainPosition& position) const;

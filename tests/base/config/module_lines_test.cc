@@ -14,7 +14,7 @@ TEST(ModuleLines, OnlyThoseOfBuiltInModulesAreTaken) {
     for (const char* path : {"/opt/redis-stack/lib/rejson.so", "./librejson.so", "/my modules/redisbloom.so",
                              "rejson.Linux-x86_64.2.6.so", "libjson.so", "libvalkey_bloom.so"})
         EXPECT_TRUE(Config().load({"--loadmodule", path})) << path;
-    for (const char* path : {"/opt/rejson/redisearch.so", "", "rejson.so DEPTH 1", "redisbloom.so ERROR_RATE",
+    for (const char* path : {"/opt/rejson/redisgears.so", "", "rejson.so DEPTH 1", "redisbloom.so ERROR_RATE",
                              "redisbloom.so INITIAL_SIZE 0"})
         EXPECT_FALSE(Config().load({"--loadmodule", path})) << path;
 }
@@ -25,6 +25,18 @@ TEST(ModuleLines, ArgumentsSetTheDirectivesThatHaveNoLine) {
                              "ERROR_RATE", "0.004", "CF_MAX_EXPANSIONS", "16"}));
     EXPECT_EQ(config.text("bf-initial-size"), "7");
     EXPECT_EQ(config.text("bf-error-rate"), "0.004");
+}
+
+TEST(ModuleLines, SettingsOfSearchAreTakenUnlessTheyChangeResults) {
+    for (const char* line :
+         {"redisearch.so", "redisearch.so MAXSEARCHRESULTS 10000 NOGC DEFAULT_DIALECT 1", "libsearch.so"})
+        EXPECT_TRUE(Config().load({"--loadmodule", line})) << line;
+    EXPECT_TRUE(Config().load({"--search-timeout", "500", "--search-default-scorer", "bm25std"}));
+    EXPECT_FALSE(Config().load({"--loadmodule", "redisearch.so NOGC DEFAULT_DIALECT 2"}));
+    EXPECT_FALSE(Config().load({"--search-ext-load", "scorer.so"}));
+    const Result<void> refused = Config().load({"--search-default-dialect", "2"});
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(refused.error().message.contains("add DIALECT")) << refused.error().message;
 }
 
 TEST(ModuleLines, ARewriteKeepsTheLineAndOverridesItsArguments) {

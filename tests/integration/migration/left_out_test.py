@@ -3,72 +3,28 @@
 
 usage: left_out_test.py TORC_SERVER TORC [TEST ...]
 """
-import contextlib
 import os
 import signal
-import socket
 import subprocess
 import sys
-import threading
 import unittest
 
 from harness.ports import free_port
 from harness.redis_py import RedisFilesCase
 from harness.wait import wait_for
+from module_primary import Primary, module_data
 from sample_data import framed, rdb_of
 
 TORC_SERVER = TORC = None
-ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-
-
-def module_data(name, *fields):
-    """A module's id, and its fields: small numbers and short strings."""
-    number = sum(ALPHABET.index(letter) << (58 - 6 * place) for place, letter in enumerate(name))
-    encoded = (bytes([2, field]) if isinstance(field, int) else bytes([5, len(field)]) + field for field in fields)
-    return b"\x81" + number.to_bytes(8, "big") + b"".join(encoded) + b"\x00"
-
 
 KEPT = b"\x00\x04kept\x01v"
 SERIES = b"\x07\x06series" + module_data("TSDB-TYPE", 1)
 INDEX = b"\xf7" + module_data("ft_index0", 1, 1, b"books\0", 9, 1, b"title\0", 0, 1, 0)
 NO_INDEX = b"\xf7" + module_data("ft_index0", 1, 0) + b"\xf7" + module_data("scdtype00", 1)
 SNAPSHOT = rdb_of(INDEX + KEPT + SERIES)
-STREAM = framed("TS.ADD later 1 1", "FT._CREATEIFNX films SCHEMA title TEXT", "SET last 1")
-IN_SNAPSHOT = ('The key "series" is left out', 'The search index "books" is left out')
+STREAM = framed("TS.ADD later 1 1", "FT._CREATEIFNX films SCHEMA map GEOSHAPE", "SET last 1")
+IN_SNAPSHOT = ('The key "series" is left out', 'The search index "books" (format version 0) is left out')
 IN_STREAM = ('The key "later" is left out', 'The search index "films" is left out')
-
-
-class Primary:
-    """Stands in for a Redis with modules. A new replica gets SNAPSHOT and `stream`, and one that resumes nothing."""
-
-    def __init__(self, stream):
-        self.stream = stream
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-    def accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self.serve, args=(self.listener.accept()[0],), daemon=True).start()
-
-    def serve(self, connection):
-        with contextlib.suppress(OSError), connection, connection.makefile("rb") as lines:
-            while head := lines.readline():
-                count = int(head[1:].strip() or 0)  # an empty line is a keepalive
-                words = [lines.readline() and lines.readline().strip().upper() for _ in range(count)]
-                connection.sendall(self.reply(words))
-
-    def reply(self, words):
-        if not words or words[:2] == [b"REPLCONF", b"ACK"]:
-            return b""
-        if words[:2] == [b"PSYNC", b"?"]:
-            return b"+FULLRESYNC %b 0\r\n$%d\r\n%b%b" % (b"a" * 40, len(SNAPSHOT), SNAPSHOT, self.stream)
-        return {b"PSYNC": b"+CONTINUE\r\n", b"PING": b"+PONG\r\n"}.get(words[0], b"+OK\r\n")
 
 
 class LeftOut(RedisFilesCase):
@@ -93,7 +49,7 @@ class LeftOut(RedisFilesCase):
         return self.start(TORC_SERVER, torc.directory.name, *options)
 
     def primary(self, stream=STREAM):
-        primary = Primary(stream)
+        primary = Primary(SNAPSHOT, stream)
         self.addCleanup(primary.close)
         return primary
 

@@ -35,7 +35,7 @@ class StateFiles(ServersCase):
         self.assertIn("all good", check(directory).stdout)
         reported = set()
         for path in pathlib.Path(directory).iterdir():
-            if not path.name.startswith(("cluster-", "functions")) or path.stat().st_size == 0:
+            if not path.name.startswith(("cluster-", "functions", "search-indexes")) or path.stat().st_size == 0:
                 continue
             node = self.new_node(SERVER, f"{spoil.__name__}-{path.name}", *options)
             shutil.copytree(directory, node.directory, dirs_exist_ok=True)
@@ -53,8 +53,9 @@ class StateFiles(ServersCase):
     def test_a_single_server(self):
         node = self.started()
         node.call("FUNCTION", "LOAD", LIBRARY)
+        node.call("FT.CREATE", "books", "SCHEMA", "title", "TEXT")
         node.terminate()
-        self.assertEqual(self.reported_files(node.directory), {"functions"})
+        self.assertEqual(self.reported_files(node.directory), {"functions", "search-indexes"})
 
     def test_a_cluster_node(self):
         options = (*CLUSTER, "--cluster-linearizable", "yes")

@@ -26,8 +26,7 @@ constexpr int64_t kSavePointRetryMs = 60'000;
 /// A table that was deleted while the server had it open can still be read, so a merge restores it.
 void rewrite_if_open(Store& store, std::string_view file_name) {
     for (ShardId shard = 0; shard < kShards; ++shard)
-        if (const auto table = store.table_reader(shard);
-            table != nullptr && table->id() == table_id_of(file_name))
+        if (const auto table = store.table_reader(shard); table != nullptr && table->id() == table_id_of(file_name))
             store.rewrite_table_soon(shard);
 }
 
@@ -251,8 +250,7 @@ Result<void> BackupRunner::retire_append_only_files() {
     const std::lock_guard guard(retire_mutex_);
     Disk& disk = node_.environment.disk;
     for (const std::string& path : redis_append_only_files(disk, node_.config))
-        if (auto renamed = rename_to_stale(disk, node_.config, path, "Torc writes no append-only files");
-            !renamed)
+        if (auto renamed = rename_to_stale(disk, node_.config, path, "Torc writes no append-only files"); !renamed)
             return fail(renamed.error().kind, "ERR " + renamed.error().message);
     return {};
 }
