@@ -33,6 +33,16 @@ TEST(ClientForm, OnlyRedis8DeletesEmptiedDocuments) {
     EXPECT_EQ(client_form("JSON.DEL k", 7), "JSON.DEL k");
 }
 
+TEST(ClientForm, ChangesOfIndexesAreSafeToRepeat) {
+    EXPECT_EQ(client_form("ft.create i SCHEMA a TAG"), "FT._CREATEIFNX i SCHEMA a TAG");
+    EXPECT_EQ(client_form("_FT._ALIASDELIFX a"), "FT._ALIASDELIFX a");
+    EXPECT_EQ(client_form("_FT._DROPINDEXIFX i _FORCEKEEPDOCS"), "FT._DROPINDEXIFX i");
+    EXPECT_EQ(client_form("FT.DROPINDEX i DD"), "FT._DROPINDEXIFX i DD");
+    EXPECT_EQ(client_form("FT.SYNUPDATE i group a b"), "lacking");
+    EXPECT_TRUE(changes_index("FT._DROPINDEXIFX"));
+    EXPECT_FALSE(changes_index("FT.SYNUPDATE"));
+}
+
 TEST(ClientForm, ASnapshotTellsItsServersVersion) {
     EXPECT_EQ(major_version_of("REDIS0012\372\011redis-ver\0058.2.1\372"), 8U);
     EXPECT_EQ(major_version_of("REDIS0014\372\011redis-ver\00610.0.0\372"), 10U);

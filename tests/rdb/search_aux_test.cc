@@ -95,7 +95,7 @@ TEST(SearchAux, VectorsOfEachVersion) {
 TEST(SearchAux, OnlyALaterVersionMayHaveFurtherNumbers) {
     EXPECT_EQ(restated_vector(28, "24 0 1 3 1 0 7 0.5"), "FLAT 6 TYPE FLOAT64 DIM 3 DISTANCE_METRIC IP");
     EXPECT_EQ(restated_vector(27, "24 0 1 3 1 0 7"), "unknown");
-    EXPECT_EQ(restated_vector(28, "24 0 7 1 3 1 0"), "unknown");  // the number comes first
+    EXPECT_EQ(restated_vector(28, "24 0 0 1 3 1 0"), "unknown");  // the number comes first
     EXPECT_EQ(restated(29, "1 i 83 1 n 0 2 0 0 HASH 1 ' 0 0 0 0 1.0 0 0 0 0 5"),
               "i ON HASH SCHEMA n NUMERIC");
 }
