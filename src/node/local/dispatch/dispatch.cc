@@ -95,12 +95,14 @@ bool log_has_room(const WorkerCore& worker, const ClientCore& client, const Comm
 
 /// Only clients wait. Another node's command would run into its timeout.
 [[gnu::cold]] bool waits_for_indexing(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
-    if (client.feeder != nullptr || !holds_for_any(client, spec, may_change_data)) return false;
+    if (client.feeder != nullptr || !(runs_queue(spec) || may_change_data(spec))) return false;
     const std::shared_ptr<const IndexSet> indexes = worker.node.indexer->current();
-    const auto is_covered = [&](std::string_view key) { return indexes->covers(key); };
-    if (runs_queue(spec)) return std::ranges::any_of(transaction_keys(*client.state), is_covered);
-    return holds_for_any_key(worker, client, spec, args,
-                             [&](DbId db, std::string_view key) { return db == 0 && is_covered(key); });
+    const auto is_covered = [&](DbId db, std::string_view key) { return db == 0 && indexes->covers(key); };
+    if (!runs_queue(spec)) return holds_for_any_key(worker, client, spec, args, is_covered);
+    return std::ranges::any_of(client.state->queue, [&](const QueuedCommand& queued) {
+        const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
+        return waits_for_indexing(worker, client, *queued.spec, words);
+    });
 }
 
 /// Holds the command back for CLIENT PAUSE, a migration, the backlog of search indexes, the preparations of an
