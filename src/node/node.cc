@@ -413,7 +413,7 @@ Result<void> Node::open_store() {
     core_->store = std::move(*store);
     sample_free_space(*core_);
     core_->snapshots = std::make_unique<Snapshots>(*core_->store, core_->config, core_->environment.clock,
-                                                   parts_->faces.functions(), core_->news_wishes);
+                                                   parts_->faces, core_->news_wishes);
     core_->followers.attach(*core_->store,
                             std::make_unique<CommandSource>(*core_->snapshots, core_->news_wishes));
     core_->left_out.open(disk, options.directory);

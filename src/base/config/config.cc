@@ -100,6 +100,7 @@ struct Config::Impl {
         if (is_forgotten(line.words[0])) return {};
         if (loads_built_in_module(line)) return take_module(line, seen, live);
         const Directive* directive = find_directive(line.words[0]);
+        if (directive == nullptr && sets_search_module(line)) return check_search_setting(line);
         if (directive == nullptr) return fail(config_error(line, remedy_for_unknown(line.words[0])));
         // `--save "900 1"`: on a command line a value of several words may also come as one.
         std::vector<std::string> words(line.words.begin() + 1, line.words.end());

@@ -8,6 +8,7 @@
 #include "engine/maintenance/backup.h"
 #include "engine/table/table.h"
 #include "export/function_file.h"
+#include "export/index_file.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/shared_users.h"
 #include "node/local/core/worker_core.h"
@@ -162,7 +163,7 @@ Result<void> BackupRunner::begin_backup() {
     const bool only_for_this = !node_.store->log_enabled();
     Result<void> logged;
     if (only_for_this) logged = node_.store->set_log_enabled(true);
-    const std::string_view others[] = {kFunctionFileName, kNumberingFileName};
+    const std::string_view others[] = {kFunctionFileName, kIndexCatalogFileName, kNumberingFileName};
     const std::string target = backup_path(disk, node_.store->segments().directory(), began_ms_);
     auto job = logged ? BackupJob::begin(node_.store->segments(), node_.store->log(), target, others)
                       : fail(logged.error());
