@@ -87,7 +87,7 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     load.memory = machine_memory_for(load.maxmemory);
     load.disk = kSpace * (held.log_bytes + kHintBytes * held.records) * share_in_log(demand.in_memory) +
                 tables_of(held, demand.in_memory) + 4 * kSegmentBytes + kReserveBytes;
-    load.disk += 2 * held.search_bytes;  // at most that for the saved vector graphs and their next versions
+    load.disk += held.search_bytes;  // enough for two versions of the saved graphs, which hold only links
     const double value = data.keys == 0 ? 0 : data.value_bytes / data.keys;
     const double writes = demand.writes * share_of_fullest(demand.hot_slot, copies, left);
     load.commands = demand.reads * share_of_fullest(demand.hot_slot, quorum, left) + writes;

@@ -20,18 +20,19 @@ def read_examples(markdown):
     """Raises ValueError for a redis-cli command outside a console block, which no test would run."""
     examples = []
     in_console = False
-    block_start = 0
-    for number, line in enumerate(map(str.strip, markdown.splitlines()), 1):
+    block_start = indent = 0
+    for number, whole_line in enumerate(markdown.splitlines(), 1):
+        line = whole_line.strip()
         if line.startswith("```"):
             in_console = line == "```console"
-            block_start = number
+            block_start, indent = number, whole_line.index("`")
         elif not in_console:
             if re.match(r"(\$ )?redis-cli ", line):
                 raise ValueError(f"line {number}: put this example into a console block")
         elif line.startswith("$ "):
             examples.append(Example(number, line[2:]))
         elif examples and examples[-1].line > block_start:
-            examples[-1].shown.append(line)
+            examples[-1].shown.append(whole_line[indent:].rstrip())
         else:
             raise ValueError(f"line {number}: a console block must begin with a command")
     return examples

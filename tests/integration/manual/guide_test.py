@@ -47,6 +47,10 @@ class Reading(unittest.TestCase):
         page = "```sh\nmake\n```\n1. Step\n   ```console\n   $ redis-cli PING\n   PONG\n   $ export A=b\n   ```\nText"
         self.assertEqual(read_examples(page), [Example(6, "redis-cli PING", ["PONG"]), Example(8, "export A=b")])
 
+    def test_nested_replies_keep_their_indentation(self):
+        page = "  ```console\n  $ redis-cli EXEC\n  1) 1) a\n     2) b\n  ```"
+        self.assertEqual(read_examples(page)[0].shown, ["1) 1) a", "   2) b"])
+
     def test_an_example_that_would_not_run_is_refused(self):
         for page in ("```sh\nredis-cli PING\n```", "    $ redis-cli PING", "```console\nredis-cli PING\n```"):
             self.assertRaises(ValueError, read_examples, page)
