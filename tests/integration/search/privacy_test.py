@@ -81,6 +81,7 @@ class Privacy(SearchCase):
             clients = self.log_in(user, *rules)
             for client in clients:
                 self.assertEqual(client.call("FT._LIST"), [b"public"])
+                self.assertEqual([index[1][0] for index in client.call("FT._DEFINITIONS")], [b"public"])
                 self.assertEqual(client.call(*as_script([["FT._LIST"]], ["open:1"])), [[b"public"]])
                 self.assertEqual(client.call("FT.SEARCH", "public", "*", "LIMIT", 0, 0), [20])
             for command in commands:
