@@ -231,7 +231,7 @@ class OneServer(DefinitionsCase):
         expected = definitions(node)
         node.terminate()
         self.assertTrue((self.root / "torc/search-graphs").exists())
-        node.start("--save", "3600 1").wait_ready("DBSIZE").call("SAVE")
+        node.start("--rdb-on-save", "yes").wait_ready("DBSIZE").call("SAVE")
         content = (self.root / "torc/dump.rdb").read_bytes()
         change(node)
         backup, = (self.root / "torc/backups").iterdir()
