@@ -131,7 +131,6 @@ class DefinitionsCase(ServersCase):
     def replicate(self, primary, writer, replica):
         """A Redis replica shares the stream."""
         fill(writer)
-        run(replica, "FT.CREATE stale SCHEMA text TEXT")
         redis = self.server("redis", program="redis-server")
         self.link(redis, primary)
         self.link(replica, primary)
@@ -261,8 +260,9 @@ class OneServer(DefinitionsCase):
         self.export_and_load(node.directory, "stopped")
 
     def test_replicas(self):
-        primary = self.server("primary")
-        self.replicate(primary, primary, self.server("replica"))
+        primary, replica = self.server("primary"), self.server("replica")
+        run(replica, "FT.CREATE stale SCHEMA text TEXT")
+        self.replicate(primary, primary, replica)
 
     def test_a_directory_that_becomes_a_cluster(self):
         node = self.server("torc")
