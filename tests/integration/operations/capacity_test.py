@@ -214,12 +214,12 @@ def check_search(words):
     with Workplace("capacity") as root:
         truth = Truth(words, root, False)
         fill_documents(truth.node, words.megabytes * 1500)
-        source = ["--from", f"127.0.0.1:{truth.node.port}", "--single"]
+        source = ["--from", f"127.0.0.1:{truth.node.port}", "--single", "--growth", "200"]
         said = foretell(words, *source)
         without = foretell(words, *source, "--search-memory", "0")
         assert said["search_memory"] == int(truth.node.info("search")["search_used_memory_indexes"]), said
         assert "search_memory" not in without, without
-        assert said["maxmemory_per_node"] - without["maxmemory_per_node"] > said["search_memory"], (said, without)
+        assert said["maxmemory_per_node"] - without["maxmemory_per_node"] > 3 * said["search_memory"], (said, without)
         return compare("a server with a search index", said, truth.look())
 
 
