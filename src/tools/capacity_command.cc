@@ -109,8 +109,11 @@ Result<double> measure_search(const CapacityOptions& options) {
 Result<std::vector<DataSample>> take_samples(const CapacityOptions& options) {
     std::vector<DataSample> samples;
     if (!options.file.empty()) {
-        auto sample = sample_file(options.file);
+        bool has_indexes = false;
+        auto sample = sample_file(options.file, has_indexes);
         if (!sample) return fail(sample.error());
+        if (has_indexes && !options.search_bytes)
+            fmt::print(stderr, "The estimate leaves out the file's search indexes: give --search-memory\n");
         samples.push_back(std::move(*sample));
     } else if (!options.from.empty()) {
         auto server = connect_to_source(options);

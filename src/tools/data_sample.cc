@@ -226,7 +226,7 @@ Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& si
     return {};
 }
 
-Result<DataSample> sample_file(const std::string& path) {
+Result<DataSample> sample_file(const std::string& path, bool& has_indexes) {
     const auto file = MappedFile::open(path);
     if (!file) return fail(file.error());
     auto reader = RdbReader::open(file->bytes());
@@ -237,6 +237,7 @@ Result<DataSample> sample_file(const std::string& path) {
         auto entry = reader->next();
         if (!entry) return fail(entry.error().kind, fmt::format("{}: {}", path, entry.error().message));
         if (entry->kind == RdbReader::Entry::Kind::end) return sample;
+        if (entry->kind == RdbReader::Entry::Kind::index) has_indexes = true;
         if (entry->kind != RdbReader::Entry::Kind::key) continue;
         bar.show(static_cast<double>(reader->position()) / static_cast<double>(file->bytes().size()));
         sample.offer({entry->key, entry->expire_at_ms != kNoExpiry, payload_of(*entry)});

@@ -48,8 +48,8 @@ class DataSample {
     Rng random_{1};
 };
 
-/// Reads all keys of an RDB file.
-Result<DataSample> sample_file(const std::string& path);
+/// Reads all keys of an RDB file, and sets `has_indexes` if it defines search indexes.
+Result<DataSample> sample_file(const std::string& path, bool& has_indexes);
 /// Draws keys with RANDOMKEY, and returns one sample for each database.
 Result<std::vector<DataSample>> sample_server(CommandPipe& pipe);
 

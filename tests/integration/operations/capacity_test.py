@@ -210,7 +210,7 @@ def fill_documents(node, count):
 
 
 def check_search(words):
-    """A server reports its indexes, and --search-memory stands in for that."""
+    """A server reports its indexes, and --search-memory stands in for that. A file doesn't tell their size."""
     with Workplace("capacity") as root:
         truth = Truth(words, root, False)
         fill_documents(truth.node, words.megabytes * 1500)
@@ -220,6 +220,11 @@ def check_search(words):
         assert said["search_memory"] == int(truth.node.info("search")["search_used_memory_indexes"]), said
         assert "search_memory" not in without, without
         assert said["maxmemory_per_node"] - without["maxmemory_per_node"] > 3 * said["search_memory"], (said, without)
+        file = os.path.join(root, "dump.rdb")
+        subprocess.run([words.torc, "export", file, *source[:2]], check=True, capture_output=True)
+        of_file = subprocess.run([words.torc, "capacity", "--server", words.server, file], check=True,
+                                 capture_output=True, text=True)
+        assert "give --search-memory" in of_file.stderr, of_file
         return compare("a server with a search index", said, truth.look())
 
 
