@@ -12,6 +12,9 @@ namespace shard_indexer_cc {
 constexpr size_t kKeysPerStep = 32, kBytesPerStep = 128 << 10;
 /// One step that waited long for a query must not look like slow indexing.
 constexpr int64_t kMaxRiseNs = 100'000;
+constexpr std::string_view kKeysAreLost =
+    "CORRUPT the index may lack keys that are damaged on this node. They are fetched from other replicas if "
+    "there are any; otherwise see `torc check --repair`";
 
 size_t bytes_of(const Document& document) {
     size_t bytes = document.json.size();
@@ -112,7 +115,7 @@ Result<void> ShardIndexer::list_keys(std::unique_lock<ShardLock>& lock) {
     if (lock) lock.unlock();
     if (const Result<void> read = cursor.read_noted(visit); !read)
         return fail(read.error().kind, std::string(kWalkReadFailed) + read.error().message);
-    if (lacks_keys) return fail(ErrorKind::corrupt, std::string(kWalkMetDamage));
+    if (lacks_keys) return fail(ErrorKind::corrupt, std::string(shard_indexer_cc::kKeysAreLost));
     return {};
 }
 

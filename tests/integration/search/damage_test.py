@@ -5,6 +5,7 @@ The arguments are those of search_case.py.
 """
 import math
 import pathlib
+import subprocess
 
 from harness.client import ErrorReply, checked
 from harness.tables import damage_largest_table, merge
@@ -46,11 +47,8 @@ class DamagedDocuments(SearchCase):
                         self.expect_answers([query], [reply], self.scan, f"through {node.name}")
         return codes
 
-    def expect_errors_until_repaired(self):
-        """A ring repairs itself. On a single server, the damaged keys have to be written again."""
-        if not self.is_ring:
-            self.assertEqual(self.ask_all_nodes(), {"CORRUPT"})
-            self.write(self.scan)
+    def wait_for_answers(self):
+        """A ring repairs itself."""
         wait_for(lambda: f"all searches succeed, without {self.ask_all_nodes()}", lambda: not self.ask_all_nodes())
 
     def test_a_damaged_table(self):
@@ -58,7 +56,14 @@ class DamagedDocuments(SearchCase):
         self.victim.terminate()
         damage_largest_table(self.victim)
         self.victim.start().wait_ready()
-        self.expect_errors_until_repaired()
+        if not self.is_ring:  # the block's keys have no names any more, so any index may lack them
+            self.assertEqual(self.ask_all_nodes(), {"CORRUPT"})
+            self.victim.terminate()
+            tool = pathlib.Path(self.given.server).with_name("torc")
+            subprocess.run([tool, "check", "--repair", self.victim.directory], capture_output=True, check=False)
+            self.victim.start().wait_ready()
+            self.write(self.scan)
+        self.wait_for_answers()
 
     def damage_record_in_log(self, document):
         self.scan["{one}doc:0"] = ("hash", document | {"title": MARK.decode()})
@@ -71,7 +76,10 @@ class DamagedDocuments(SearchCase):
         for path in segments:
             path.write_bytes(path.read_bytes().replace(MARK, MARK.upper()))
         self.victim.start().wait_ready()
-        self.expect_errors_until_repaired()
+        if not self.is_ring:
+            self.assertEqual(self.ask_all_nodes(), {"CORRUPT"})
+            self.write(["{one}doc:0"])
+        self.wait_for_answers()
 
     def test_a_damaged_record(self):
         self.damage_record_in_log(random_document(self.rng, 0))

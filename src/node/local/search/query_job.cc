@@ -80,7 +80,7 @@ Result<void> QueryJob::catch_up(KeptIndex& kept, const ShardSet& shards, HeldSha
     if (request_.kind.reports_progress && !kept.is_built()) {
         const Result<void> built =
             node_.indexer.catch_up(kept, ShardSet(), held, watch_for(kProgressAfterMs, kIndexIsBehind));
-        if (!built && !kept.is_built()) return {};
+        if (!built && !kept.is_built()) return built.error().kind == ErrorKind::busy ? Result<void>() : built;
     }
     return node_.indexer.catch_up(kept, shards, held, watch_for(kDefaultTimeoutMs, kIndexIsBehind));
 }

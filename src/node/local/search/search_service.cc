@@ -24,9 +24,10 @@ IndexSet::Place place_of_keys(const NodeCore& node) {
     return {node.cluster->topology()->ring->state().databases.stored(0), true};
 }
 
-/// Other replicas have what is damaged here, so an answer without it would be wrong.
+/// Lost keys make queries fail until other replicas have sent them, or until `torc check --repair` has given
+/// up those of an only copy.
 bool ask_for_repair(NodeCore& node, const WalkedKey& key) {
-    if (node.cluster == nullptr || node.cluster->topology()->ring->owners(0).size() < 2) return false;
+    if (node.cluster == nullptr || node.cluster->topology()->ring->owners(0).size() < 2) return true;
     if (key.state == WalkedKey::State::lost_record)
         return node.cluster->lost_records.report(key.address.units);
     if (key.has_name())
