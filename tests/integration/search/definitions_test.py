@@ -128,17 +128,21 @@ class Definitions(SearchCase):
     def test_a_node_that_was_down_never_answers_by_old_definitions(self):
         self.needs(self.is_ring, "a ring")
         self.begin(with_faults=True)
-        for number, absent in enumerate(self.nodes[:3]):
-            other = self.nodes[number - 1]
+        absent, other = self.nodes[0], self.nodes[-1]
+        if not self.is_sharded:
+            self.cluster.switch_to(absent)  # once it is back, it needs no other node for a search
+        network = self.faults.network
+        for leave, come_back in ((absent.kill, lambda: absent.start().wait_ready()), (absent.freeze, absent.thaw),
+                                 (lambda: network.cut([self.faults.places[absent]]), network.heal)):
             checked(self.connect(other).pipeline([creation("dropped"), creation("replaced"), creation("altered"),
                                                   ["FT.ALIASADD", "alias", "altered"]]))
-            absent.freeze() if number == 1 else absent.kill()
-            self.settle()
+            leave()
+            wait_for("the node is missed", lambda: any(member["state"] == b"down" for member in other.members()))
             for command in (["FT.DROPINDEX", "dropped"], ["FT.DROPINDEX", "replaced"], creation("new"),
                             creation("replaced", "b", "doc:1"), ["FT.ALTER", "altered", "SCHEMA", "ADD", "b", "TAG"],
                             ["FT.ALIASUPDATE", "alias", "new"]):
-                other.call(*command)
-            absent.thaw() if number == 1 else absent.start().wait_ready()
+                other.call(*command, timeout=60)
+            come_back()
             view = {"new": ("new", ["a"], DOCUMENTS), "alias": ("new", ["a"], DOCUMENTS),
                     "replaced": ("replaced", ["b"], 111), "altered": ("altered", ["a", "b"], DOCUMENTS)}
             for name in "dropped", *view:
@@ -158,13 +162,15 @@ class Definitions(SearchCase):
         client = self.connect(node)
         return wait_for(f"{node.name} answers", ask)[0]
 
-    def test_a_minority_changes_nothing(self):
+    def test_a_minority_neither_changes_nor_searches(self):
         self.needs(self.is_ring, "a ring")
         self.begin(with_faults=True)
         self.clients[0].call(*creation("index"))
         lone = self.nodes[0]
         self.faults.network.cut([self.faults.places[lone]])
-        for command in creation("other"), ["FT.DROPINDEX", "index"], ["FT.DROPINDEX", "index", "DD"], ["FLUSHALL"]:
+        wait_for("the node misses the others", lambda: sum(each["state"] == b"alive" for each in lone.members()) == 1)
+        for command in (creation("other"), ["FT.DROPINDEX", "index"], ["FT.DROPINDEX", "index", "DD"], ["FLUSHALL"],
+                        ["FT.SEARCH", "index", "*"], ["FT.INFO", "index"]):
             self.assertRegex(str(self.clients[0].ask(*command)), "^NOREPLICAS", command)
         self.faults.network.heal()
         self.settle()

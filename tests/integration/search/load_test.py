@@ -3,10 +3,10 @@
 
 The arguments are those of search_case.py.
 """
+import itertools
 import time
 
-from harness.colocation import changing_rules, wait_until_moved
-from harness.wait import wait_for
+from harness.colocation import colocate
 from search_case import SearchCase, main
 from search_load import INDEXES, Load
 
@@ -70,12 +70,9 @@ class UnderLoad(SearchCase):
     def test_colocation(self):
         self.needs(self.is_sharded, "a sharded ring")
         with self.begin() as load:
-            with changing_rules(self.nodes[0], ["doc:owner1*", "doc:onlooker:*"]) as changes:
-                for _ in self.rounds():
-                    load.wait_for_service()
-                wait_for("the rules have changed three times", lambda: len(changes) >= 3, 120)
-            wait_until_moved(self.nodes)
-            load.wait_for_service()
+            for _, verb in zip(self.rounds(at_least=2), itertools.cycle(["ADD", "REMOVE"])):
+                colocate(self.nodes, verb, "doc:owner1*", "doc:onlooker:1*")
+                load.wait_for_service()
 
 
 if __name__ == "__main__":

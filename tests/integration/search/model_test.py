@@ -51,9 +51,11 @@ class Model(SearchCase):
         changes = [[str(word)[:20] for word in command[:4]] for command in self.last_changes[-40:]]
         self.expect_answers(queries, replies, scan_keys(self.writer, KEYS), f"after {changes}")
 
-    def fill_memory(self, megabytes):
-        value = os.urandom(2000)
-        checked(self.writer.pipeline([("SET", f"ballast:{number}", value) for number in range(megabytes * 500)], 100))
+    def fill_memory(self):
+        """Gives each node 20 MB. Few hash tags make few tables."""
+        value = os.urandom(10_000)
+        keys = [f"{{{number % 40}}}ballast:{number}" for number in range(2000 * max(3, len(self.nodes)) // 3)]
+        checked(self.writer.pipeline([("SET", key, value) for key in keys], 20))
 
     def test_changes(self):
         self.begin()
@@ -98,7 +100,7 @@ class Model(SearchCase):
         self.begin("--maxmemory", "20mb", "--tables", "eager", "--segment-size", "1mb")
         cold_reads = 0
         for number in self.rounds(at_least=2):
-            self.fill_memory(20 * max(3, self.given.nodes) // 3)
+            self.fill_memory()
             merge(*self.nodes)
             if number % 2:
                 self.restart(self.rng.choice(self.nodes), kill=self.rng.random() < 0.5)
@@ -116,8 +118,8 @@ class Model(SearchCase):
             self.check()
             documents = self.writer.call("EXISTS", *KEYS)
             self.set_policy("allkeys-random")
-            wait_for("documents are evicted", lambda: self.fill_memory(24) or
-                     self.writer.call("EXISTS", *KEYS) < documents - 10)
+            wait_for("documents are evicted",
+                     lambda: self.fill_memory() or self.writer.call("EXISTS", *KEYS) < documents - 10)
             self.set_policy("noeviction")
             wait_for("the last evictions have reached all nodes",
                      lambda: len({client.call("DBSIZE") for client in self.clients * 3}) == 1)
