@@ -62,20 +62,17 @@ class SearchCase(ServersCase):
         self.addCleanup(self.cluster.stop)
         for _ in range(self.given.nodes):
             self.faults.add_node() if with_faults else self.cluster.add()
-        self.settle()
         if self.given.linearizable:
-            self.insist(self.nodes[0], "TORC.RING", "LINEARIZABLE", "ADD", "")
-            self.settle()
+            self.cluster.wait_settled(seconds=180)
+            wait_for("all keys are linearizable", lambda: self.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", ""),
+                     ignoring=(ErrorReply, Gone))
+        self.settle()
 
     def settle(self):
         if self.is_ring:
             self.cluster.wait_settled(seconds=180)
         if self.given.linearizable:
             self.cluster.wait_for_leaders()
-
-    def insist(self, node, *command):
-        return wait_for(f"{node.name} answers {command}", lambda: [node.call(*command, timeout=60)],
-                        ignoring=(ErrorReply, Gone))[0]
 
     def restart(self, node, kill=False):
         node.kill() if kill else self.assertEqual(node.terminate(60), 0)
