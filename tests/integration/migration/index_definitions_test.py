@@ -131,7 +131,6 @@ class DefinitionsCase(ServersCase):
     def replicate(self, primary, writer, replica):
         """A Redis replica shares the stream."""
         fill(writer)
-        run(replica, "FT.CREATE stale SCHEMA text TEXT")
         redis = self.server("redis", program="redis-server")
         self.link(redis, primary)
         self.link(replica, primary)
@@ -231,7 +230,7 @@ class OneServer(DefinitionsCase):
         expected = definitions(node)
         node.terminate()
         self.assertTrue((self.root / "torc/search-graphs").exists())
-        node.start("--save", "3600 1").wait_ready("DBSIZE").call("SAVE")
+        node.start("--rdb-on-save", "yes").wait_ready("DBSIZE").call("SAVE")
         content = (self.root / "torc/dump.rdb").read_bytes()
         change(node)
         backup, = (self.root / "torc/backups").iterdir()
@@ -261,8 +260,9 @@ class OneServer(DefinitionsCase):
         self.export_and_load(node.directory, "stopped")
 
     def test_replicas(self):
-        primary = self.server("primary")
-        self.replicate(primary, primary, self.server("replica"))
+        primary, replica = self.server("primary"), self.server("replica")
+        run(replica, "FT.CREATE stale SCHEMA text TEXT")
+        self.replicate(primary, primary, replica)
 
     def test_a_directory_that_becomes_a_cluster(self):
         node = self.server("torc")
