@@ -8,7 +8,7 @@ import {
 } from "./catalog.mjs";
 import { serve, url } from "./steps.mjs";
 
-const clients = await Promise.all([2, 3].map((RESP) => createClient({ url, RESP }).connect()));
+const clients = [await createClient({ url, RESP: 2 }).connect(), await createClient({ url, RESP: 3 }).connect()];
 const blob = (text) => Buffer.from(new Float32Array(embed(text)).buffer);
 const idOf = (key) => key.split(":").at(-1);
 const everything = { LIMIT: { from: 0, size: 1000 } };
