@@ -2,7 +2,8 @@
 
     SERVER [--nodes N] [--linearizable] [--seconds S] [--seed N] [unittest's arguments]
 
-A ring of more than three nodes is sharded. A test with random steps goes on for about S seconds.
+A ring of more than three nodes is sharded. With --linearizable, each of its shards has a leader, whereas a smaller ring
+has one for all keys. A test with random steps goes on for about S seconds.
 """
 import argparse
 import random
@@ -56,15 +57,18 @@ class SearchCase(ServersCase):
         self.nodes = self.cluster.nodes
         if self.is_ring:
             self.cluster.options += ["--cluster-enabled", "yes", *([] if with_faults else PATIENT)]
+        if self.given.linearizable and not self.is_sharded:
+            self.cluster.options += ["--cluster-linearizable", "yes"]
         if with_faults:
             self.cluster.options += ["--protected-mode", "no"]
             self.faults = Faults(self.cluster, self.enterContext(Network()), self.rng)
         self.addCleanup(self.cluster.stop)
         for _ in range(self.given.nodes):
             self.faults.add_node() if with_faults else self.cluster.add()
-        if self.given.linearizable:
+        if self.given.linearizable and self.is_sharded:
             self.cluster.wait_settled(seconds=180)
-            wait_for("all keys are linearizable", lambda: self.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", ""),
+            command = ["TORC.RING", "LINEARIZABLE", "ADD", ""]
+            wait_for("all keys are linearizable", lambda: self.nodes[0].call(*command, timeout=60), 180,
                      ignoring=(ErrorReply, Gone))
         self.settle()
 
