@@ -158,7 +158,7 @@ QueryRun::Candidates QueryRun::nearest_candidates(uint64_t count, bool counts_ma
     const auto least_ef =
         static_cast<uint32_t>(std::min(clause.count, vector_search_cc::kMaxEfForUnshownHits));
     const uint32_t ef =
-        clause.ef_runtime.value_or(contents_.definition().fields[clause.field].vector.ef_runtime);
+        clause.ef_runtime.value_or(default_ef(contents_.definition().fields[clause.field].vector));
     count = std::min<uint64_t>(count, with_vector.size());
     if (count > 0)
         candidates.found = search_vectors(clause, {.blob = {}, .count = count, .ef = std::max(ef, least_ef)},

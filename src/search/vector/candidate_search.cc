@@ -188,7 +188,7 @@ class Search final : GraphWalk::Guide {
 
         const CodeView target = CodeView::of(code_.code);
         // Rounding blurs the order, so the walk needs more than `count` nodes.
-        double ef = std::max(query_.ef.value_or(source_.spec.ef_runtime), kMinSearchEf);
+        double ef = query_.ef.value_or(default_ef(source_.spec));
         if (!query_.radius) ef = std::max(ef, 1.5 * static_cast<double>(query_.count));
         for (; ef * kScannedPerEf * detour < saved; ef *= 4) {
             const auto wanted = static_cast<size_t>(ef);

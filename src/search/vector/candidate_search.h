@@ -9,9 +9,6 @@
 
 namespace torc {
 
-/// Redis' default of 10 finds only nine of the nearest ten.
-inline constexpr uint32_t kMinSearchEf = 40;
-
 struct CandidateSource {
     const VectorSpec& spec;
     const VectorNodes& nodes;

@@ -5,6 +5,7 @@
 // Thread rule: values.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "search/vector/vector_spec.h"
 
 namespace torc {
 
@@ -28,6 +30,13 @@ class VectorFilter {
     /// Returns 0 only if there is none.
     virtual size_t list_from(uint32_t first, std::span<uint32_t> into) const = 0;
 };
+
+/// For a query without an ef of its own. Libraries write Redis' default of 10 into their schemas, which finds
+/// only nine of the nearest ten.
+inline uint32_t default_ef(const VectorSpec& spec) {
+    constexpr uint32_t kLeast = 40;
+    return std::max(spec.ef_runtime, kLeast);
+}
 
 struct VectorQuery {
     std::string_view blob;  // of blob_bytes(spec)
