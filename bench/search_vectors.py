@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from report import Report, count_bytes, micro, plain_seconds
@@ -21,7 +21,7 @@ from harness.wait import wait_for
 
 HITS = 10
 MIN_RECALL = 0.95
-EFS = (10, 12, 14, 16, 20, 24, 28, 32, 40, 48, 64, 96, 128, 192, 256, 512)
+EFS = (10, 12, 14, 16, 20, 24, 28, 32, 40, 48, 64, 96, 128, 256)
 IMAGE_HEADER_BYTES = 16
 
 
@@ -74,10 +74,10 @@ class Vectors:
         return found / (HITS * len(self.nearest))
 
     def measure_hnswlib(self) -> Hnswlib:
-        lines = iter(self.run_peer("hnswlib", *EFS[:-2]))
+        lines = iter(self.run_peer("hnswlib", *EFS))
         build_seconds, resident_bytes = map(float, next(lines).split())
         settings = []
-        for ef in EFS[:-2]:
+        for ef in EFS:
             cpu_seconds = float(next(lines))
             settings.append(Setting(ef, self.recall([next(lines).split() for _ in self.queries]), cpu_seconds))
         return Hnswlib(build_seconds, resident_bytes, settings)
@@ -106,11 +106,14 @@ class Side(NamedTuple):
             yield Setting(ef, vectors.recall(map(self.numbers_in, answers.replies)), answers.cpu_seconds)
 
 
+def knn_query(blob: bytes, ef: int | None = None) -> Command:
+    option = "" if ef is None else f"EF_RUNTIME {ef} "
+    return ["FT.SEARCH", "vectors", f"*=>[KNN {HITS} @v $q {option}AS away]", "PARAMS", 2, "q", blob, "SORTBY", "away",
+            "RETURN", 1, "away", "DIALECT", 2]
+
+
 def torc_side(server: Node) -> Side:
-    return Side(server,
-                lambda blob, ef: ["FT.SEARCH", "vectors", f"*=>[KNN {HITS} @v $q EF_RUNTIME {ef} AS away]", "PARAMS", 2,
-                                  "q", blob, "SORTBY", "away", "RETURN", 1, "away", "DIALECT", 2],
-                lambda reply: [key.removeprefix(b"v:") for key in reply[1::2]])
+    return Side(server, knn_query, lambda reply: [key.removeprefix(b"v:") for key in reply[1::2]])
 
 
 def redis_side(server: Node) -> Side:
@@ -138,17 +141,24 @@ def cpu_to_build(torc: Node, vectors: Vectors) -> float:
     return cpu_to_load(torc, hsets(vectors))
 
 
-def report_queries(sides: Sequence[Side], vectors: Vectors, peer: Hnswlib, connections: int, report: Report) -> None:
-    chosen = [first_with(MIN_RECALL, side.settings(vectors, connections)) for side in sides]
-    turns = [(side.server, side.commands(vectors, setting.ef)) for side, setting in zip(sides, chosen)]
-    torc, redis = (answers.cpu_seconds for answers in ask_in_turns(turns, connections))
-    what = f"CPU per KNN query, {chosen[0]}"
-    report.line(what, torc, micro, redis, f"VSIM, {chosen[1]}", bar=1.0)
-    cheapest = first_with(MIN_RECALL, peer.settings)
-    report.line(what, torc, micro, cheapest.cpu_seconds, f"hnswlib, {cheapest}", bar=1.5)
-    alike = min(peer.settings, key=lambda setting: abs(setting.recall - chosen[0].recall))
-    if alike != cheapest:
-        report.line(what, torc, micro, alike.cpu_seconds, f"hnswlib, {alike}")
+def report_queries(torc: Side, redis: Side, vectors: Vectors, peer: Hnswlib, connections: int, report: Report) -> None:
+    """Compares the cheapest settings that reach MIN_RECALL, and then Torc's default with those of a like recall."""
+    of_torc = first_with(MIN_RECALL, torc.settings(vectors, connections))
+    of_redis = list(redis.settings(vectors, connections))
+    by_default = [knn_query(blob) for blob in vectors.queries]
+    recall = vectors.recall(map(torc.numbers_in, ask(torc.server, by_default, connections).replies))
+
+    def compare(what: str, commands: list[Command], choose: Callable[[list[Setting]], Setting]) -> None:
+        vsim, hnswlib = choose(of_redis), choose(peer.settings)
+        own, other = ask_in_turns([(torc.server, commands), (redis.server, redis.commands(vectors, vsim.ef))],
+                                  connections)
+        report.line(what, own.cpu_seconds, micro, other.cpu_seconds, f"VSIM, {vsim}", bar=1.0)
+        report.line(what, own.cpu_seconds, micro, hnswlib.cpu_seconds, f"hnswlib, {hnswlib}", bar=1.5)
+
+    compare(f"CPU per KNN query, {of_torc}", torc.commands(vectors, of_torc.ef),
+            lambda settings: first_with(MIN_RECALL, settings))
+    compare(f"CPU per KNN query, default ef, recall {recall:.3f}", by_default,
+            lambda settings: min(settings, key=lambda setting: abs(setting.recall - recall)))
 
 
 def report_memory(torc: Node, vectors: Vectors, peer: Hnswlib, program: str, report: Report) -> None:
@@ -173,22 +183,21 @@ def knn(options: argparse.Namespace, report: Report) -> None:
         what = f"CPU to index {vectors.count:,} vectors of {vectors.dimensions} dimensions"
         report.line(what, of_torc, plain_seconds, of_redis, "VADD", bar=1.0)
         report.line(what, of_torc, plain_seconds, peer.build_seconds, "hnswlib", bar=1.5)
-        report_queries([torc_side(torc), redis_side(redis)], vectors, peer, options.connections, report)
+        report_queries(torc_side(torc), redis_side(redis), vectors, peer, options.connections, report)
         report_memory(torc, vectors, peer, options.torc, report)
 
 
 def seconds_to_restart(torc: Node, vectors: Vectors, keeps_graph: bool) -> tuple[float, float]:
     """Returns the seconds from the start until the first query is answered, and until all vectors are linked."""
-    side = torc_side(torc)
     torc.terminate(PATIENCE_SECONDS)
     if not keeps_graph:
         shutil.rmtree(os.path.join(torc.directory, "search-graphs"))
     begin = time.monotonic()
     torc.start()
-    wait_for("Torc answers a query", lambda: torc.call(*side.query(vectors.queries[0], EFS[0]))[0] == HITS,
+    wait_for("Torc answers a query", lambda: torc.call(*knn_query(vectors.queries[0]))[0] == HITS,
              PATIENCE_SECONDS, pause=0.01, ignoring=(Gone, ErrorReply))
     seconds = time.monotonic() - begin, wait_for_rest(torc) - begin
-    first_with(MIN_RECALL, side.settings(vectors, 1))
+    first_with(MIN_RECALL, torc_side(torc).settings(vectors, 1))  # the graph still works
     return seconds
 
 
