@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <mutex>
 #include <thread>
 
@@ -21,6 +22,13 @@ Error unreadable(bool is_corrupt) {
     if (is_corrupt)
         return {ErrorKind::corrupt, "CORRUPT a key that the index covers is damaged; see `torc check`"};
     return {ErrorKind::io, "ERR a key that the index covers can't be read from disk"};
+}
+
+/// The processor's own prefetcher needs several misses to start, which is much of a vector.
+void prefetch_value(std::string_view value) {
+    constexpr size_t kLineBytes = 64, kMaxBytes = 4096;
+    for (size_t at = kLineBytes; at < std::min(value.size(), kMaxBytes); at += kLineBytes)
+        __builtin_prefetch(value.data() + at);
 }
 
 void copy_field(const HashField& field, Document& document) {
@@ -59,6 +67,7 @@ DocumentReader::Copy DocumentReader::read_locked(const DocumentName& name, const
     if (!found) return fail(found.error());
     if (!*found) return std::optional<Document>();
     const Stored& stored = **found;
+    document_reader_cc::prefetch_value(stored.value);
     try {
         if (page_owner(stored.type, stored.value)) return copy_paged(key, stored, fields, may_wait);
         return copy_shown(stored, nullptr, fields);

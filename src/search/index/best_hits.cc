@@ -142,7 +142,9 @@ class HitSearch {
 
         budget_.release_to(mark);
         best.hits.reserve(first.size() - best.skipped);
-        for (const Ranked& ranked : std::span(first).subspan(best.skipped)) {
+        const auto shown = std::span(first).subspan(best.skipped);
+        for (const Ranked& ranked : shown) table_.prefetch(numbers[ranked.place]);
+        for (const Ranked& ranked : shown) {
             SearchHit& hit = best.hits.emplace_back();
             run_.copy_hit(numbers[ranked.place], table_.version(), hit);
             if (!scores.empty()) hit.score = scores[ranked.place];

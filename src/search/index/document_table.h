@@ -82,6 +82,12 @@ class DocumentTable {
         const auto* const record = reinterpret_cast<const char*>(records_[numbers[place + kAhead]]);
         for (size_t line = 0; line < 3; ++line) __builtin_prefetch(record + line * kLine);
     }
+    /// Fetches the record and the start of its name into the cache. The number may be out of use.
+    void prefetch(DocumentNumber number) const {
+        if (number >= end() || records_[number] == nullptr) return;
+        __builtin_prefetch(records_[number]);
+        __builtin_prefetch(records_[number]->tail());
+    }
     ShardId shard_of(DocumentNumber number) const { return shards_[number]; }
     WordCounts words_of(DocumentNumber number) const { return words_[number]; }
     /// The value of SCORE_FIELD, or else the index's SCORE.

@@ -210,6 +210,8 @@ void QueryRun::visit_copies(size_t count, uint64_t version,
         size_t copied = 0;
         {
             const auto lock = contents_.read_lock();
+            for (size_t ahead = at; ahead < std::min(count, at + copies.size()); ++ahead)
+                contents_.documents().prefetch(number_at(ahead));
             for (size_t bytes = 0; at < count && copied < copies.size() && bytes < kMaxTurnBytes; ++at) {
                 auto& [place, hit] = copies[copied];
                 if (!copy_hit(number_at(at), version, hit)) continue;
