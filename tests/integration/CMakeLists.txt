@@ -102,7 +102,7 @@ torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND ${py
 torc_test(NAME process.search_answers LABELS process TIMEOUT 300 COMMAND ${python} ${here}/search/answers_test.py ${server})
 torc_test(FULL NAME process.search_answers_cluster LABELS process TIMEOUT 900 COMMAND ${python} ${here}/search/answers_test.py ${server} --nodes 5)
 foreach(subject model load definitions damage privacy)
-  set(search_${subject} ${python} ${here}/search/${subject}_test.py ${server})
+  set(search_${subject} ${python} ${here}/search/${subject}_test.py ${server} --tool ${tool})
   torc_test(FULL NAME process.search_${subject}_all LABELS process TIMEOUT 600 ALSO asan tsan COMMAND ${search_${subject}})
   foreach(nodes 3 5)
     torc_test(FULL NAME process.search_${subject}_cluster_${nodes} LABELS process TIMEOUT 900 COMMAND ${search_${subject}} --nodes ${nodes})

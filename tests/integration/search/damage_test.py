@@ -59,7 +59,7 @@ class DamagedDocuments(SearchCase):
         if not self.is_ring:  # the block's keys have no names any more, so any index may lack them
             self.assertEqual(self.ask_all_nodes(), {"CORRUPT"})
             self.victim.terminate()
-            tool = pathlib.Path(self.given.server).with_name("torc")
+            tool = self.given.tool or pathlib.Path(self.given.server).with_name("torc")
             subprocess.run([tool, "check", "--repair", self.victim.directory], capture_output=True, check=False)
             self.victim.start().wait_ready()
             self.write(self.scan)

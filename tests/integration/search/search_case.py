@@ -1,6 +1,6 @@
 """Runs the tests of a file on one server or on a ring, as its arguments say:
 
-    SERVER [--nodes N] [--linearizable] [--seconds S] [--seed N] [unittest's arguments]
+    SERVER [--tool TORC] [--nodes N] [--linearizable] [--seconds S] [--seed N] [unittest's arguments]
 
 A ring of more than three nodes is sharded. With --linearizable, each of its shards has a leader, whereas a smaller ring
 has one for all keys. A test with random steps goes on for about S seconds.
@@ -109,6 +109,7 @@ class SearchCase(ServersCase):
 def main():
     parser = argparse.ArgumentParser(usage=__doc__, allow_abbrev=False)
     parser.add_argument("server")
+    parser.add_argument("--tool", help="by default it is beside the server")
     parser.add_argument("--nodes", type=int, default=1)
     parser.add_argument("--linearizable", action="store_true")
     parser.add_argument("--seconds", type=float, default=5)
