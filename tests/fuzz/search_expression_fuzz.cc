@@ -11,8 +11,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     // @a to @f are a value of each kind.
     static const Row row{
         "key",
-        {Value(), Value::null(), Value(1709214330.5), Value(std::string_view("red, Green,,%s")),
-         Value(std::string_view("13.4,52.5")), Value(Value::List{Value(1), Value::null()})}};
+        {RowValue(), RowValue::null(), RowValue(1709214330.5), RowValue(std::string_view("red, Green,,%s")),
+         RowValue(std::string_view("13.4,52.5")), RowValue(RowValue::List{RowValue(1), RowValue::null()})}};
     const auto find_slot = [](std::string_view name) -> Result<Slot> {
         if (name.size() == 1 && name[0] >= 'a' && name[0] <= 'f') return static_cast<Slot>(name[0] - 'a');
         return fail(ErrorKind::invalid, "ERR no such property");
@@ -24,7 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     }
     const QueryWatch no_watch;
     Budget budget(no_watch, 1 << 20);
-    const Value value = evaluate(*expression, row, budget);
+    const RowValue value = evaluate(*expression, row, budget);
     if (!budget.ok()) return 0;
     TORC_CHECK(!value.is_absent());
     WireWriter out;

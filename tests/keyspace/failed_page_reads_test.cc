@@ -118,6 +118,7 @@ const std::map<std::string, std::string_view> kWritesWithoutSample = {
     {"function|flush", "it uses no key"},
     {"function|restore", "it uses no key"},
     {"ft.dropindex", "it uses no key; with DD a thread of the server runs it as queries and UNLINK"},
+    {"ft.drop", "as FT.DROPINDEX"},
     {"ft._dropindexifx", "as FT.DROPINDEX"},
     {"ft.create", "it uses no key"},
     {"ft._createifnx", "it uses no key"},

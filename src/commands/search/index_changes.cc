@@ -62,12 +62,15 @@ Result<void> drop(const IndexRequest& request, IndexDefinitions& all) {
     if (!index) return fail(index.error());
     // redis-py sends an empty word in place of DD.
     const auto is_option = [](std::string_view word) {
-        return word.empty() || word_is(word, "dd") || word_is(word, "_forcekeepdocs");
+        return word.empty() || word_is(word, "dd") || word_is(word, "keepdocs") ||
+               word_is(word, "_forcekeepdocs");
     };
-    if (!std::ranges::all_of(args.subspan(2), is_option))
+    if (args.size() > 4 || !std::ranges::all_of(args.subspan(2), is_option) ||
+        (args.size() == 4 && !word_is(args[3], "_forcekeepdocs")))
         return fail(ErrorKind::invalid, std::string(errors::kSyntax));
     if (deletes_documents(request.client, request.spec, args))
-        return fail(ErrorKind::invalid, "ERR FT.DROPINDEX with DD can't run inside a transaction or script");
+        return fail(ErrorKind::invalid,
+                    "ERR A transaction or script can't drop an index together with its documents");
     std::erase_if(all.aliases, [&](const auto& alias) { return alias.second == (*index)->name; });
     all.indexes.erase((*index)->name);
     return {};
@@ -87,6 +90,8 @@ Result<void> add_alias(const IndexRequest& request, IndexDefinitions& all) {
     const std::string_view alias = request.args[1];
     const auto index = index_named(request, all, request.args[2]);
     if (!index) return fail(index.error());
+    if (all.indexes.contains(alias))
+        return fail(ErrorKind::exists, "Alias conflicts with an existing index name");
     if (all.find(alias) != nullptr) return fail(ErrorKind::exists, "Alias already exists");
     if (alias.size() > kMaxAliasBytes || all.aliases.size() >= IndexDefinitions::kMaxAliases)
         return fail(ErrorKind::refused, fmt::format("ERR there can be at most {} aliases of at most {} bytes",
@@ -122,10 +127,12 @@ struct Row {
     int arity;
     uint64_t flags;
     Change change;
+    bool deletes_by_default = false;
 };
 constexpr Row kRows[] = {
     {"ft.create", -2, kDenyOom, create},
     {"ft.alter", -2, kDenyOom, alter},
+    {"ft.drop", -2, kMayDeleteDocuments, drop, true},
     {"ft.dropindex", -2, kMayDeleteDocuments, drop},
     {"ft.aliasadd", 3, 0, add_alias},
     {"ft.aliasupdate", 3, 0, update_alias},
@@ -166,8 +173,10 @@ Result<void> apply_index_change(const IndexRequest& request, IndexDefinitions& a
 }
 
 bool deletes_documents(const ClientState& client, const CommandSpec& spec, Args args) {
-    return (spec.flags & kMayDeleteDocuments) != 0 && args.size() == 3 && word_is(args[2], "dd") &&
-           client.source_epoch == 0;
+    using namespace index_changes_cc;
+    if ((spec.flags & kMayDeleteDocuments) == 0 || args.size() > 3 || client.source_epoch != 0) return false;
+    if (args.size() == 3 && !args[2].empty()) return word_is(args[2], "dd");
+    return std::ranges::find(kRows, spec.name, &Row::name)->deletes_by_default;
 }
 
 std::span<const CommandSpec> index_definition_commands() {

@@ -12,7 +12,7 @@ namespace torc {
 /// ErrorKind::not_found: it names an index or alias that `all` lacks.
 Result<void> apply_index_change(const IndexRequest& request, IndexDefinitions& all);
 
-/// True for FT.DROPINDEX with DD. A primary sends the deletions by itself.
+/// True for FT.DROPINDEX with DD, and for FT.DROP without KEEPDOCS. A primary sends the deletions by itself.
 bool deletes_documents(const ClientState& client, const CommandSpec& spec, Args args);
 
 /// `indexes UPDATES`, by which nodes exchange their definitions. It replies with a bulk string.

@@ -14,6 +14,8 @@
 
 namespace torc {
 
+class PageSet;
+
 /// Whether the calling thread holds the locks of all shards, as a query inside EXEC or a script does.
 enum class HeldShards : uint8_t { none, all };
 

@@ -8,19 +8,19 @@
 namespace torc::aggregate {
 namespace {
 
-Value value_of_field(MatchedValue& field) {
-    if (field.number) return Value(*field.number);
+RowValue value_of_field(MatchedValue& field) {
+    if (field.number) return RowValue(*field.number);
     if (!field.shown) return {};
     const JsonKind kind = field.shown->kind;
-    if (kind == JsonKind::null) return Value::null();
+    if (kind == JsonKind::null) return RowValue::null();
     if (kind == JsonKind::boolean || kind == JsonKind::integer || kind == JsonKind::number) {
-        if (const auto number = parse_double(field.shown->text)) return Value(*number);
+        if (const auto number = parse_double(field.shown->text)) return RowValue(*number);
     }
-    return Value(std::move(field.shown->text));
+    return RowValue(std::move(field.shown->text));
 }
 
-Value value_of_document(const Document& document) {
-    Value::List list;
+RowValue value_of_document(const Document& document) {
+    RowValue::List list;
     if (document.is_json()) {
         list.emplace_back(std::string_view("$"));
         list.emplace_back(document.json);
@@ -30,15 +30,15 @@ Value value_of_document(const Document& document) {
         list.emplace_back(field.name);
         list.emplace_back(field.value);
     }
-    return Value(std::move(list));
+    return RowValue(std::move(list));
 }
 
-Value value_of_source(const Source& source, const MatchedDocument& match) {
+RowValue value_of_source(const Source& source, const MatchedDocument& match) {
     switch (source.kind) {
         case Source::Kind::key:
-            return Value(match.key);
+            return RowValue(match.key);
         case Source::Kind::score:
-            return Value(match.score);
+            return RowValue(match.score);
         case Source::Kind::field:
             return value_of_field(match.values[source.number]);
         case Source::Kind::whole:
@@ -47,7 +47,7 @@ Value value_of_source(const Source& source, const MatchedDocument& match) {
             break;
     }
     const std::optional<double>& distance = match.distances[source.number];
-    return distance ? Value(*distance) : Value();
+    return distance ? RowValue(*distance) : RowValue();
 }
 
 }  // namespace

@@ -15,14 +15,14 @@ class Evaluator {
     Evaluator(const Row& row, Budget& budget) : row_(row), budget_(budget) {}
 
     /// Returns a literal or a property without copying it. Any other result is put into `made`.
-    const Value& value_of(const Expression& expression, Value& made) {
-        const Value& value = look_up_or_compute(expression, made);
+    const RowValue& value_of(const Expression& expression, RowValue& made) {
+        const RowValue& value = look_up_or_compute(expression, made);
         budget_.touch(value.bytes());
         return value;
     }
 
   private:
-    const Value& look_up_or_compute(const Expression& expression, Value& made) {
+    const RowValue& look_up_or_compute(const Expression& expression, RowValue& made) {
         const std::vector<Expression>& operands = expression.operands;
         switch (expression.kind) {
             case Expression::Kind::literal:
@@ -34,9 +34,9 @@ class Evaluator {
             case Expression::Kind::chain:
                 return made = chain(expression);
             case Expression::Kind::negation:
-                return made = Value::of_truth(!is_true(operands[0]));
+                return made = RowValue::of_truth(!is_true(operands[0]));
             case Expression::Kind::exists:
-                return made = Value::of_truth(exists(operands[0]));
+                return made = RowValue::of_truth(exists(operands[0]));
             case Expression::Kind::call:
                 return made = call(expression);
         }
@@ -44,12 +44,12 @@ class Evaluator {
     }
 
     bool is_true(const Expression& expression) {
-        Value made;
+        RowValue made;
         return value_of(expression, made).is_true();
     }
 
-    const Value& property(const Expression& expression) {
-        const Value& value = row_.values[expression.slot];
+    const RowValue& property(const Expression& expression) {
+        const RowValue& value = row_.values[expression.slot];
         if (value.is_absent()) {
             budget_.refuse(
                 "Could not find the value for a parameter name, consider using EXISTS if applicable for " +
@@ -60,13 +60,13 @@ class Evaluator {
 
     bool exists(const Expression& expression) {
         if (expression.kind == Expression::Kind::property) return !row_.values[expression.slot].is_absent();
-        Value made;
+        RowValue made;
         return !value_of(expression, made).is_nothing();
     }
 
-    Value chain(const Expression& expression) {
-        Value result;
-        const Value* left = &value_of(expression.operands[0], result);
+    RowValue chain(const Expression& expression) {
+        RowValue result;
+        const RowValue* left = &value_of(expression.operands[0], result);
         for (size_t i = 0; i < expression.operators.size() && budget_.ok(); ++i) {
             result = join(*left, expression.operators[i], expression.operands[i + 1]);
             left = &result;
@@ -74,20 +74,20 @@ class Evaluator {
         return result;
     }
 
-    Value join(const Value& left, Operator op, const Expression& operand) {
-        if (op == Operator::either) return Value::of_truth(left.is_true() || is_true(operand));
-        if (op == Operator::both) return Value::of_truth(left.is_true() && is_true(operand));
-        Value made;
-        const Value& right = value_of(operand, made);
-        if (op <= Operator::at_least) return Value::of_truth(compare(left, op, right));
+    RowValue join(const RowValue& left, Operator op, const Expression& operand) {
+        if (op == Operator::either) return RowValue::of_truth(left.is_true() || is_true(operand));
+        if (op == Operator::both) return RowValue::of_truth(left.is_true() && is_true(operand));
+        RowValue made;
+        const RowValue& right = value_of(operand, made);
+        if (op <= Operator::at_least) return RowValue::of_truth(compare(left, op, right));
         const auto a = left.to_number(), b = right.to_number();
-        if (a && b) return Value(calculate(*a, op, *b));
+        if (a && b) return RowValue(calculate(*a, op, *b));
         budget_.refuse("Could not convert value to a number");
         return {};
     }
 
     /// Beside a number, a string counts as a number.
-    bool compare(const Value& left, Operator op, const Value& right) {
+    bool compare(const RowValue& left, Operator op, const RowValue& right) {
         std::partial_ordering order = compare_values(left, right);
         if ((left.number() || right.number()) && !left.is_nothing() && !right.is_nothing()) {
             const auto a = left.to_number(), b = right.to_number();
@@ -128,9 +128,9 @@ class Evaluator {
         }
     }
 
-    Value call(const Expression& expression) {
-        Value::List made(expression.operands.size());
-        std::vector<const Value*> arguments(made.size());
+    RowValue call(const Expression& expression) {
+        RowValue::List made(expression.operands.size());
+        std::vector<const RowValue*> arguments(made.size());
         for (size_t i = 0; i < made.size(); ++i) {
             arguments[i] = &value_of(expression.operands[i], made[i]);
             if (!budget_.ok()) return {};
@@ -152,9 +152,9 @@ class Evaluator {
 
 }  // namespace
 
-Value evaluate(const Expression& expression, const Row& row, Budget& budget) {
-    Value made;
-    const Value& value = Evaluator(row, budget).value_of(expression, made);
+RowValue evaluate(const Expression& expression, const Row& row, Budget& budget) {
+    RowValue made;
+    const RowValue& value = Evaluator(row, budget).value_of(expression, made);
     if (&value != &made) made = value;
     return made;
 }

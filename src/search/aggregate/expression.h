@@ -42,7 +42,7 @@ struct Expression {
     };
 
     Kind kind = Kind::literal;
-    Value value = {};
+    RowValue value = {};
     Slot slot = 0;
     const Function* function = nullptr;
     std::vector<Expression> operands = {};
@@ -51,6 +51,6 @@ struct Expression {
 
 /// An error stops the budget, and the result then has no meaning. As in Redis, an absent property is an error
 /// outside exists().
-Value evaluate(const Expression& expression, const Row& row, Budget& budget);
+RowValue evaluate(const Expression& expression, const Row& row, Budget& budget);
 
 }  // namespace torc::aggregate

@@ -99,7 +99,7 @@ class Parser {
         const std::string_view word = next_word();
         rest_.remove_prefix(word.size());
         if (take("(")) return call(word);
-        if (word == "NULL") return {.value = Value::null()};
+        if (word == "NULL") return {.value = RowValue::null()};
         return refuse("Unknown symbol " + quoted_word(word));
     }
 
@@ -110,7 +110,7 @@ class Parser {
         const auto [end, error] = std::from_chars(rest_.data(), rest_.data() + rest_.size(), number);
         if (error != std::errc() || rest_.starts_with('-')) return syntax_error();
         rest_.remove_prefix(static_cast<size_t>(end - rest_.data()));
-        return {.value = Value(is_negative ? -number : number)};
+        return {.value = RowValue(is_negative ? -number : number)};
     }
 
     Expression string_up_to(char quote) {
@@ -118,7 +118,7 @@ class Parser {
         while (!rest_.empty() && rest_[0] != quote) text += take_byte();
         if (rest_.empty()) return syntax_error();
         rest_.remove_prefix(1);
-        return {.value = Value(std::move(text))};
+        return {.value = RowValue(std::move(text))};
     }
 
     Expression property() {
@@ -127,7 +127,7 @@ class Parser {
         if (name.empty()) return syntax_error();
         const auto slot = find_slot_(name);
         if (!slot) return stop(slot.error());
-        return {.kind = Expression::Kind::property, .value = Value(std::move(name)), .slot = *slot};
+        return {.kind = Expression::Kind::property, .value = RowValue(std::move(name)), .slot = *slot};
     }
 
     Expression call(std::string_view name) {

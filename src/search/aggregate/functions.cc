@@ -6,7 +6,7 @@
 
 namespace torc::aggregate {
 
-Result<Value> Function::call(FunctionArguments arguments) const {
+Result<RowValue> Function::call(FunctionArguments arguments) const {
     for (size_t i = 0; i < std::min(arguments.size(), parameters.size()); ++i) {
         const bool wants_string = parameters[i] == 's', wants_number = parameters[i] == 'n';
         if ((wants_string && !arguments[i]->string()) || (wants_number && !arguments[i]->number())) {

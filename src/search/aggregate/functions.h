@@ -19,7 +19,7 @@ inline constexpr size_t kMaxFormattedBytes = size_t{1} << 20;
 inline constexpr size_t kMaxSplitPieces = 1024;
 
 /// None is absent.
-using FunctionArguments = std::span<const Value* const>;
+using FunctionArguments = std::span<const RowValue* const>;
 
 struct Function {
     std::string_view name;
@@ -27,13 +27,13 @@ struct Function {
     /// allows any number of further values.
     std::string_view parameters;
     size_t min_arguments = 0;
-    Result<Value> (*body)(FunctionArguments) = nullptr;
+    Result<RowValue> (*body)(FunctionArguments) = nullptr;
 
     bool takes(size_t count) const {
         return count >= min_arguments && (count <= parameters.size() || parameters.ends_with('*'));
     }
     /// It must take that many arguments.
-    Result<Value> call(FunctionArguments arguments) const;
+    Result<RowValue> call(FunctionArguments arguments) const;
 };
 
 /// Ignores case. Returns null if there is none.

@@ -29,7 +29,7 @@ class Grouper final : public Collector {
         out.varint(groups_.size());
         for (const auto& [key, states] : groups_) {
             const size_t start = out.size();
-            for (const Value& value : key) write_value(out, value);
+            for (const RowValue& value : key) write_value(out, value);
             for (const auto& state : states) state->write(out);
             if (!budget_.touch(out.size() - start)) return;
         }
@@ -38,7 +38,7 @@ class Grouper final : public Collector {
     void merge(WireReader& in) override {
         // Only the one group of GROUPBY 0 can take no bytes.
         for (uint64_t left = in.varint(in.left() + 1); left > 0 && in.ok() && budget_.touch(); --left) {
-            for (Value& value : key_) value = read_value(in);
+            for (RowValue& value : key_) value = read_value(in);
             change_group(0, [&](ReducerState& state) { state.merge(in, budget_); });
         }
     }
@@ -63,12 +63,14 @@ class Grouper final : public Collector {
   private:
     using States = std::vector<std::unique_ptr<ReducerState>>;
     struct KeyOrder {
-        bool operator()(const Value::List& a, const Value::List& b) const { return compare_lists(a, b) < 0; }
+        bool operator()(const RowValue::List& a, const RowValue::List& b) const {
+            return compare_lists(a, b) < 0;
+        }
     };
 
-    static uint64_t bytes_of(const Value::List& key) {
-        uint64_t bytes = Budget::kTreeNodeBytes + sizeof(Value::List) + sizeof(States);
-        for (const Value& value : key) bytes += value.bytes();
+    static uint64_t bytes_of(const RowValue::List& key) {
+        uint64_t bytes = Budget::kTreeNodeBytes + sizeof(RowValue::List) + sizeof(States);
+        for (const RowValue& value : key) bytes += value.bytes();
         return bytes;
     }
 
@@ -76,7 +78,7 @@ class Grouper final : public Collector {
     size_t count_combinations(const Row& row) const {
         size_t combinations = 1;
         for (const Slot slot : grouping_.keys) {
-            const Value::List* list = row.values[slot].list();
+            const RowValue::List* list = row.values[slot].list();
             if (list && !list->empty() && combinations <= kMaxGroupsOfRow) combinations *= list->size();
         }
         return combinations;
@@ -85,12 +87,12 @@ class Grouper final : public Collector {
     /// An absent property and an empty list count as null.
     void choose_key(const Row& row, size_t combination) {
         for (size_t i = 0; i < key_.size(); ++i) {
-            const Value& value = row.values[grouping_.keys[i]];
-            if (const Value::List* list = value.list(); list && !list->empty()) {
+            const RowValue& value = row.values[grouping_.keys[i]];
+            if (const RowValue::List* list = value.list(); list && !list->empty()) {
                 key_[i] = (*list)[combination % list->size()];
                 combination /= list->size();
             } else if (list || value.is_absent()) {
-                key_[i] = Value::null();
+                key_[i] = RowValue::null();
             } else {
                 key_[i] = value;
             }
@@ -120,8 +122,8 @@ class Grouper final : public Collector {
 
     const Grouping& grouping_;
     Budget& budget_;
-    std::map<Value::List, States, KeyOrder> groups_;
-    Value::List key_;  // of the group at hand
+    std::map<RowValue::List, States, KeyOrder> groups_;
+    RowValue::List key_;  // of the group at hand
 };
 
 }  // namespace

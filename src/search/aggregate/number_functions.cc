@@ -13,12 +13,12 @@ namespace number_functions_cc {
 constexpr double kNoNumber = std::numeric_limits<double>::quiet_NaN();
 
 template <auto operation>
-Result<Value> of_number(FunctionArguments arguments) {
-    return Value(operation(arguments[0]->to_number().value_or(kNoNumber)));
+Result<RowValue> of_number(FunctionArguments arguments) {
+    return RowValue(operation(arguments[0]->to_number().value_or(kNoNumber)));
 }
 
-Result<Value> to_number(FunctionArguments arguments) {
-    if (const auto number = arguments[0]->to_number()) return Value(*number);
+Result<RowValue> to_number(FunctionArguments arguments) {
+    if (const auto number = arguments[0]->to_number()) return RowValue(*number);
     return fail(ErrorKind::invalid, "ERR to_number: cannot convert the value");
 }
 
@@ -39,14 +39,14 @@ std::optional<geo::Point> point_of_arguments(FunctionArguments arguments) {
     return geo::Point{*longitude, *latitude};
 }
 
-Result<Value> geodistance(FunctionArguments arguments) {
+Result<RowValue> geodistance(FunctionArguments arguments) {
     const bool begins_with_pair =
         arguments.size() == 4 || (arguments.size() == 3 && arguments[0]->to_number());
     const size_t middle = begins_with_pair ? 2 : 1;
     const auto from = point_of_arguments(arguments.first(middle));
     const auto to = point_of_arguments(arguments.subspan(middle));
-    if (!from || !to) return Value(kNoNumber);
-    return Value(std::round(geo::distance_m(*from, *to) * 100) / 100);
+    if (!from || !to) return RowValue(kNoNumber);
+    return RowValue(std::round(geo::distance_m(*from, *to) * 100) / 100);
 }
 
 constexpr Function kFunctions[] = {

@@ -21,7 +21,7 @@ bool run_row_steps(const Segment& segment, Row& row, Budget& budget) {
     row.values.resize(segment.slots);
     uint64_t added_bytes = 0;
     for (const RowStep& step : segment.steps) {
-        Value value = evaluate(step.expression, row, budget);
+        RowValue value = evaluate(step.expression, row, budget);
         if (step.target) {
             added_bytes += value.bytes();
             row.values[*step.target] = std::move(value);
@@ -57,8 +57,8 @@ class ResultBuilder {
 
   private:
     /// The value may come from another node, so its shape is not relied on.
-    void add_fields(const Value& document) {
-        const Value::List* list = document.list();
+    void add_fields(const RowValue& document) {
+        const RowValue::List* list = document.list();
         for (size_t i = 0; list && i + 1 < list->size(); i += 2) {
             const std::string* name = (*list)[i].string();
             if (name && !names_.contains(*name)) properties_.push_back({*name, &(*list)[i + 1]});

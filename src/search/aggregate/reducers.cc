@@ -26,8 +26,8 @@ void read_each(WireReader& in, Budget& budget, const auto& read_one) {
 }
 
 /// Visits the elements of a list, or else the value itself.
-void for_each_element(const Value& value, const auto& visit) {
-    for (const Value& element : value.list() ? std::span(*value.list()) : std::span(&value, 1))
+void for_each_element(const RowValue& value, const auto& visit) {
+    for (const RowValue& element : value.list() ? std::span(*value.list()) : std::span(&value, 1))
         visit(element);
 }
 
@@ -38,7 +38,7 @@ class Count final : public ReducerState {
     void add(const Row&) override { ++count_; }
     void write(WireWriter& out) const override { out.varint(count_); }
     void merge(WireReader& in, Budget&) override { count_ += in.varint(); }
-    Value finish() override { return Value(static_cast<double>(count_)); }
+    RowValue finish() override { return RowValue(static_cast<double>(count_)); }
 
   private:
     uint64_t count_ = 0;
@@ -84,7 +84,7 @@ class Statistic final : public ReducerState {
     Statistic(const Reducer& reducer, Figure figure) : ReducerState(reducer), figure_(figure) {}
 
     void add(const Row& row) override {
-        for_each_element(row.values[reducer_.input], [&](const Value& value) {
+        for_each_element(row.values[reducer_.input], [&](const RowValue& value) {
             if (const auto x = value.to_number())
                 moments_.add({.count = 1, .sum = *x, .min = *x, .max = *x, .mean = *x});
         });
@@ -97,7 +97,7 @@ class Statistic final : public ReducerState {
         for (const auto field : kFields) other.*field = read_double(in);
         moments_.add(other);
     }
-    Value finish() override { return Value(figure_(moments_)); }
+    RowValue finish() override { return RowValue(figure_(moments_)); }
 
   private:
     static constexpr double Moments::* kFields[] = {&Moments::count, &Moments::sum,  &Moments::min,
@@ -113,7 +113,7 @@ class Quantile final : public ReducerState {
 
     void add(const Row& row) override {
         for_each_element(row.values[reducer_.input],
-                         [&](const Value& value) { keep(value.to_number().value_or(kNoNumber)); });
+                         [&](const RowValue& value) { keep(value.to_number().value_or(kNoNumber)); });
     }
     void write(WireWriter& out) const override {
         out.varint(numbers_.size());
@@ -122,13 +122,13 @@ class Quantile final : public ReducerState {
     void merge(WireReader& in, Budget& budget) override {
         read_each(in, budget, [&] { keep(read_double(in)); });
     }
-    Value finish() override {
-        if (numbers_.empty()) return Value(kNoNumber);
+    RowValue finish() override {
+        if (numbers_.empty()) return RowValue(kNoNumber);
         const double rank =
             std::max(1.0, std::ceil(reducer_.quantile * static_cast<double>(numbers_.size())));
         const auto place = numbers_.begin() + static_cast<ptrdiff_t>(rank) - 1;
         std::nth_element(numbers_.begin(), place, numbers_.end());
-        return Value(*place);
+        return RowValue(*place);
     }
 
   private:
@@ -147,19 +147,19 @@ class DistinctValues : public ReducerState {
 
     void write(WireWriter& out) const override {
         out.varint(values_.size());
-        for (const Value& value : values_) write_value(out, value);
+        for (const RowValue& value : values_) write_value(out, value);
     }
     void merge(WireReader& in, Budget& budget) override {
         read_each(in, budget, [&] { keep(read_value(in)); });
     }
 
   protected:
-    void keep(const Value& value) {
+    void keep(const RowValue& value) {
         if (!value.is_nothing() && values_.insert(value).second)
             bytes_ += Budget::kTreeNodeBytes + value.bytes();
     }
 
-    std::set<Value, ValueOrder> values_;
+    std::set<RowValue, ValueOrder> values_;
 };
 
 class CountDistinct final : public DistinctValues {
@@ -167,7 +167,7 @@ class CountDistinct final : public DistinctValues {
     using DistinctValues::DistinctValues;
 
     void add(const Row& row) override { keep(row.values[reducer_.input]); }
-    Value finish() override { return Value(static_cast<double>(values_.size())); }
+    RowValue finish() override { return RowValue(static_cast<double>(values_.size())); }
 };
 
 class ToList final : public DistinctValues {
@@ -175,13 +175,13 @@ class ToList final : public DistinctValues {
     using DistinctValues::DistinctValues;
 
     void add(const Row& row) override {
-        for_each_element(row.values[reducer_.input], [&](const Value& value) { keep(value); });
+        for_each_element(row.values[reducer_.input], [&](const RowValue& value) { keep(value); });
     }
-    Value finish() override {
-        Value::List list;
+    RowValue finish() override {
+        RowValue::List list;
         list.reserve(values_.size());
         while (!values_.empty()) list.push_back(std::move(values_.extract(values_.begin()).value()));
-        return Value(std::move(list));
+        return RowValue(std::move(list));
     }
 };
 
@@ -204,9 +204,9 @@ class CountDistinctish final : public ReducerState {
     void merge(WireReader& in, Budget& budget) override {
         read_each(in, budget, [&] { keep(in.u64()); });
     }
-    Value finish() override {
-        if (hashes_.size() < kDistinctSketchSize) return Value(static_cast<double>(hashes_.size()));
-        return Value(std::round((kDistinctSketchSize - 1) * 0x1p64 / static_cast<double>(hashes_.back())));
+    RowValue finish() override {
+        if (hashes_.size() < kDistinctSketchSize) return RowValue(static_cast<double>(hashes_.size()));
+        return RowValue(std::round((kDistinctSketchSize - 1) * 0x1p64 / static_cast<double>(hashes_.back())));
     }
 
   private:
@@ -231,7 +231,7 @@ class RandomSample final : public ReducerState {
     using ReducerState::ReducerState;
 
     void add(const Row& row) override {
-        const Value& value = row.values[reducer_.input];
+        const RowValue& value = row.values[reducer_.input];
         if (!value.is_absent()) keep(hash64(row.order, kHashSeed), value);
     }
     void write(WireWriter& out) const override {
@@ -247,15 +247,15 @@ class RandomSample final : public ReducerState {
             keep(hash, read_value(in));
         });
     }
-    Value finish() override {
-        Value::List list;
+    RowValue finish() override {
+        RowValue::List list;
         list.reserve(sample_.size());
         for (auto& [hash, value] : sample_) list.push_back(std::move(value));
-        return Value(std::move(list));
+        return RowValue(std::move(list));
     }
 
   private:
-    void keep(uint64_t hash, const Value& value) {
+    void keep(uint64_t hash, const RowValue& value) {
         if (sample_.size() == reducer_.sample_size) {
             if (sample_.empty() || hash >= sample_.rbegin()->first) return;
             bytes_ -= Budget::kTreeNodeBytes + sample_.rbegin()->second.bytes();
@@ -265,7 +265,7 @@ class RandomSample final : public ReducerState {
         bytes_ += Budget::kTreeNodeBytes + value.bytes();
     }
 
-    std::multimap<uint64_t, Value> sample_;
+    std::multimap<uint64_t, RowValue> sample_;
 };
 
 class FirstValue final : public ReducerState {
@@ -273,7 +273,7 @@ class FirstValue final : public ReducerState {
     explicit FirstValue(const Reducer& reducer) : ReducerState(reducer) { bytes_ += held_bytes(); }
 
     void add(const Row& row) override {
-        const Value none;
+        const RowValue none;
         offer(row.values[reducer_.input], reducer_.by ? row.values[*reducer_.by] : none, row.order);
     }
     void write(WireWriter& out) const override {
@@ -282,19 +282,19 @@ class FirstValue final : public ReducerState {
         out.string(order_);
     }
     void merge(WireReader& in, Budget&) override {
-        const Value value = read_value(in), by = read_value(in);
+        const RowValue value = read_value(in), by = read_value(in);
         offer(value, by, in.string(in.left()));
     }
-    Value finish() override { return value_.is_absent() ? Value::null() : std::move(value_); }
+    RowValue finish() override { return value_.is_absent() ? RowValue::null() : std::move(value_); }
 
   private:
     /// Rows without the property behind BY come last in both directions.
-    bool comes_first(const Value& by, std::string_view order) const {
+    bool comes_first(const RowValue& by, std::string_view order) const {
         if (by.is_nothing() != by_.is_nothing()) return by_.is_nothing();
         const auto comparison = reducer_.is_descending ? compare_values(by_, by) : compare_values(by, by_);
         return comparison != 0 ? comparison < 0 : order < order_;
     }
-    void offer(const Value& value, const Value& by, std::string_view order) {
+    void offer(const RowValue& value, const RowValue& by, std::string_view order) {
         if (has_row_ && !comes_first(by, order)) return;
         has_row_ = true;
         bytes_ -= held_bytes();
@@ -306,7 +306,7 @@ class FirstValue final : public ReducerState {
     uint64_t held_bytes() const { return value_.bytes() + by_.bytes() + order_.size(); }
 
     bool has_row_ = false;
-    Value value_, by_;
+    RowValue value_, by_;
     std::string order_;
 };
 

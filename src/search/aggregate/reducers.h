@@ -50,7 +50,7 @@ class ReducerState {
     /// Adds the rows of a state that was written. Malformed bytes make the reader fail.
     virtual void merge(WireReader& in, Budget& budget) = 0;
     /// The last call.
-    virtual Value finish() = 0;
+    virtual RowValue finish() = 0;
 
     /// An estimate of its memory.
     uint64_t bytes() const { return bytes_; }

@@ -19,7 +19,7 @@ class ResultRows {
   public:
     struct Property {
         std::string_view name;
-        const Value* value = nullptr;
+        const RowValue* value = nullptr;
     };
 
     void add(std::span<const Property> row);

@@ -17,11 +17,11 @@ struct Row {
     /// Of two rows that tie, the one whose bytes here are lower comes first. They don't depend on the node:
     /// they are a document's key, or the row's rank in the step before.
     std::string order;
-    Value::List values;  // by slot
+    RowValue::List values;  // by slot
 
     uint64_t bytes() const {
         uint64_t sum = sizeof(Row) + order.size();
-        for (const Value& value : values) sum += value.bytes();
+        for (const RowValue& value : values) sum += value.bytes();
         return sum;
     }
 };

@@ -13,7 +13,7 @@ struct RowOrder {
 
     bool operator()(const Row& a, const Row& b) const {
         for (const Sorting::Key& key : keys) {
-            const Value &first = a.values[key.slot], &second = b.values[key.slot];
+            const RowValue &first = a.values[key.slot], &second = b.values[key.slot];
             if (first.is_absent() != second.is_absent()) return second.is_absent();
             if (const auto order = compare_values(first, second); order != 0)
                 return (order < 0) != key.is_descending;
@@ -38,7 +38,7 @@ class Sorter final : public Collector {
         for (const Row& row : rows_) {
             if (!budget_.touch(row.bytes())) return;
             out.string(row.order);
-            for (const Value& value : row.values) write_value(out, value);
+            for (const RowValue& value : row.values) write_value(out, value);
         }
     }
 
@@ -46,8 +46,8 @@ class Sorter final : public Collector {
         const uint64_t total = in.varint(kMaxRowsOfPart);
         total_ += total;
         for (uint64_t left = in.varint(total); left > 0 && in.ok() && budget_.ok(); --left) {
-            Row row{std::string(in.string(in.left())), Value::List(slots_)};
-            for (Value& value : row.values) value = read_value(in);
+            Row row{std::string(in.string(in.left())), RowValue::List(slots_)};
+            for (RowValue& value : row.values) value = read_value(in);
             keep(row);
         }
     }

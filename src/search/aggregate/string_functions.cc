@@ -11,24 +11,24 @@ namespace torc::aggregate {
 namespace {
 namespace string_functions_cc {
 
-Result<Value> lower(FunctionArguments arguments) {
-    return arguments[0]->string() ? Value(lower_case(*arguments[0]->string())) : Value::null();
+Result<RowValue> lower(FunctionArguments arguments) {
+    return arguments[0]->string() ? RowValue(lower_case(*arguments[0]->string())) : RowValue::null();
 }
 
-Result<Value> upper(FunctionArguments arguments) {
-    return arguments[0]->string() ? Value(upper_case(*arguments[0]->string())) : Value::null();
+Result<RowValue> upper(FunctionArguments arguments) {
+    return arguments[0]->string() ? RowValue(upper_case(*arguments[0]->string())) : RowValue::null();
 }
 
-Result<Value> length(FunctionArguments arguments) {
-    return Value(static_cast<double>(arguments[0]->string()->size()));
+Result<RowValue> length(FunctionArguments arguments) {
+    return RowValue(static_cast<double>(arguments[0]->string()->size()));
 }
 
-Result<Value> to_str(FunctionArguments arguments) {
-    return Value(arguments[0]->to_text());
+Result<RowValue> to_str(FunctionArguments arguments) {
+    return RowValue(arguments[0]->to_text());
 }
 
-Result<Value> startswith(FunctionArguments arguments) {
-    return Value::of_truth(arguments[0]->string()->starts_with(*arguments[1]->string()));
+Result<RowValue> startswith(FunctionArguments arguments) {
+    return RowValue::of_truth(arguments[0]->string()->starts_with(*arguments[1]->string()));
 }
 
 /// Counts overlapping occurrences too, by the method of Knuth, Morris and Pratt.
@@ -51,23 +51,23 @@ size_t occurrences(std::string_view text, std::string_view pattern) {
     return count;
 }
 
-Result<Value> contains(FunctionArguments arguments) {
-    return Value(static_cast<double>(occurrences(*arguments[0]->string(), *arguments[1]->string())));
+Result<RowValue> contains(FunctionArguments arguments) {
+    return RowValue(static_cast<double>(occurrences(*arguments[0]->string(), *arguments[1]->string())));
 }
 
 /// A negative offset counts from the end, and a negative count leaves out so many bytes at the end.
-Result<Value> substr(FunctionArguments arguments) {
+Result<RowValue> substr(FunctionArguments arguments) {
     const std::string_view text = *arguments[0]->string();
     const auto size = static_cast<double>(text.size());
     double offset = std::trunc(*arguments[1]->number()), count = std::trunc(*arguments[2]->number());
     if (offset < 0) offset += size;
     if (count < 0) count += size - offset;
     const bool has_bytes = offset >= 0 && offset < size && count > 0;
-    if (!has_bytes) return Value(std::string());
-    return Value(text.substr(static_cast<size_t>(offset), static_cast<size_t>(std::min(count, size))));
+    if (!has_bytes) return RowValue(std::string());
+    return RowValue(text.substr(static_cast<size_t>(offset), static_cast<size_t>(std::min(count, size))));
 }
 
-Result<Value> format(FunctionArguments arguments) {
+Result<RowValue> format(FunctionArguments arguments) {
     const std::string& pattern = *arguments[0]->string();
     std::string text;
     size_t next = 1;
@@ -81,7 +81,7 @@ Result<Value> format(FunctionArguments arguments) {
         } else if (next == arguments.size()) {
             return fail(ErrorKind::invalid, "ERR Not enough arguments for format");
         } else {
-            const Value& argument = *arguments[next++];
+            const RowValue& argument = *arguments[next++];
             text += argument.is_nothing() ? "(null)" : argument.to_text();
         }
         if (text.size() > kMaxFormattedBytes) {
@@ -89,7 +89,7 @@ Result<Value> format(FunctionArguments arguments) {
                                                 std::to_string(kMaxFormattedBytes) + " bytes");
         }
     }
-    return Value(std::move(text));
+    return RowValue(std::move(text));
 }
 
 /// Returns a test for whether a byte is among these.
@@ -99,11 +99,11 @@ auto is_among(std::string_view bytes) {
     return [members](char byte) { return members.test(static_cast<uint8_t>(byte)); };
 }
 
-Result<Value> split(FunctionArguments arguments) {
+Result<RowValue> split(FunctionArguments arguments) {
     const auto is_separator = is_among(arguments.size() > 1 ? *arguments[1]->string() : ",");
     const auto is_stripped = is_among(arguments.size() > 2 ? *arguments[2]->string() : " ");
     std::string_view rest = *arguments[0]->string();
-    Value::List pieces;
+    RowValue::List pieces;
     while (!rest.empty() && pieces.size() < kMaxSplitPieces) {
         std::string_view piece(rest.begin(), std::ranges::find_if(rest, is_separator));
         rest.remove_prefix(std::min(piece.size() + 1, rest.size()));
@@ -111,7 +111,7 @@ Result<Value> split(FunctionArguments arguments) {
         while (!piece.empty() && is_stripped(piece.back())) piece.remove_suffix(1);
         if (!piece.empty()) pieces.emplace_back(piece);
     }
-    return Value(std::move(pieces));
+    return RowValue(std::move(pieces));
 }
 
 constexpr Function kFunctions[] = {

@@ -20,10 +20,10 @@ std::optional<std::tm> date_of(std::optional<double> seconds) {
 
 /// As in Redis, times before 1970 give null.
 template <auto part>
-Result<Value> of_date(FunctionArguments arguments) {
+Result<RowValue> of_date(FunctionArguments arguments) {
     const auto seconds = arguments[0]->to_number();
     const auto date = seconds && *seconds >= 0 ? date_of(seconds) : std::nullopt;
-    return date ? Value(static_cast<double>(part(*date))) : Value::null();
+    return date ? RowValue(static_cast<double>(part(*date))) : RowValue::null();
 }
 
 std::time_t start_of_minute(std::tm date) {
@@ -46,20 +46,20 @@ std::time_t start_of_month(std::tm date) {
     return start_of_day(date);
 }
 
-Result<Value> timefmt(FunctionArguments arguments) {
+Result<RowValue> timefmt(FunctionArguments arguments) {
     const auto date = date_of(arguments[0]->to_number());
-    if (!date) return Value::null();
+    if (!date) return RowValue::null();
     const char* pattern = arguments.size() > 1 ? arguments[1]->string()->c_str() : "%FT%TZ";
     char text[kMaxTimeTextBytes];
     const size_t size = std::strftime(text, sizeof text, pattern, &*date);
-    return size > 0 ? Value(std::string_view(text, size)) : Value::null();
+    return size > 0 ? RowValue(std::string_view(text, size)) : RowValue::null();
 }
 
-Result<Value> parsetime(FunctionArguments arguments) {
+Result<RowValue> parsetime(FunctionArguments arguments) {
     std::tm date{};
     if (!strptime(arguments[0]->string()->c_str(), arguments[1]->string()->c_str(), &date))
-        return Value::null();
-    return Value(static_cast<double>(timegm(&date)));
+        return RowValue::null();
+    return RowValue(static_cast<double>(timegm(&date)));
 }
 
 constexpr Function kFunctions[] = {

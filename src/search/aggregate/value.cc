@@ -16,61 +16,61 @@ std::weak_ordering compare_numbers(double a, double b) {
     return a < b ? std::weak_ordering::less : std::weak_ordering::greater;
 }
 
-Value read_nested_value(WireReader& in, unsigned depth) {
-    switch (static_cast<Value::Kind>(in.varint(std::to_underlying(Value::Kind::list)))) {
-        case Value::Kind::absent:
+RowValue read_nested_value(WireReader& in, unsigned depth) {
+    switch (static_cast<RowValue::Kind>(in.varint(std::to_underlying(RowValue::Kind::list)))) {
+        case RowValue::Kind::absent:
             return {};
-        case Value::Kind::null:
-            return Value::null();
-        case Value::Kind::number:
-            return Value(read_double(in));
-        case Value::Kind::string:
-            return Value(in.string(in.left()));
-        case Value::Kind::list:
+        case RowValue::Kind::null:
+            return RowValue::null();
+        case RowValue::Kind::number:
+            return RowValue(read_double(in));
+        case RowValue::Kind::string:
+            return RowValue(in.string(in.left()));
+        case RowValue::Kind::list:
             break;
     }
     if (depth == kMaxListDepth) in.fail();
-    Value::List list;
+    RowValue::List list;
     for (uint64_t left = in.varint(in.left()); left > 0 && in.ok(); --left)
         list.push_back(read_nested_value(in, depth + 1));
-    return Value(std::move(list));
+    return RowValue(std::move(list));
 }
 
 }  // namespace
 
-Value::Value(const Value& other) = default;
-Value::Value(Value&& other) noexcept = default;
-Value& Value::operator=(const Value& other) = default;
-Value& Value::operator=(Value&& other) noexcept = default;
-Value::~Value() = default;
+RowValue::RowValue(const RowValue& other) = default;
+RowValue::RowValue(RowValue&& other) noexcept = default;
+RowValue& RowValue::operator=(const RowValue& other) = default;
+RowValue& RowValue::operator=(RowValue&& other) noexcept = default;
+RowValue::~RowValue() = default;
 
-Value Value::null() {
-    Value value;
+RowValue RowValue::null() {
+    RowValue value;
     value.content_ = nullptr;
     return value;
 }
 
-std::optional<double> Value::to_number() const {
+std::optional<double> RowValue::to_number() const {
     if (number()) return *number();
     if (!string()) return std::nullopt;
     return string()->empty() ? 0.0 : parse_double(*string());
 }
 
-std::string Value::to_text() const {
+std::string RowValue::to_text() const {
     if (number()) return text_of_number(*number());
     return string() ? *string() : std::string();
 }
 
-bool Value::is_true() const {
+bool RowValue::is_true() const {
     if (number()) return *number() != 0;
     if (string()) return !string()->empty();
     return list() && !list()->empty();
 }
 
-uint64_t Value::bytes() const {
-    uint64_t sum = sizeof(Value) + (string() ? string()->size() : 0);
+uint64_t RowValue::bytes() const {
+    uint64_t sum = sizeof(RowValue) + (string() ? string()->size() : 0);
     if (list())
-        for (const Value& element : *list()) sum += element.bytes();
+        for (const RowValue& element : *list()) sum += element.bytes();
     return sum;
 }
 
@@ -82,7 +82,7 @@ std::string text_of_number(double number) {
     return {text, std::to_chars(text, std::end(text), number, std::chars_format::general, 12).ptr};
 }
 
-std::weak_ordering compare_values(const Value& a, const Value& b) {
+std::weak_ordering compare_values(const RowValue& a, const RowValue& b) {
     if (a.is_nothing() && b.is_nothing()) return std::weak_ordering::equivalent;
     if (a.kind() != b.kind()) return a.kind() <=> b.kind();
     if (a.number()) return compare_numbers(*a.number(), *b.number());
@@ -90,48 +90,48 @@ std::weak_ordering compare_values(const Value& a, const Value& b) {
     return compare_lists(*a.list(), *b.list());
 }
 
-std::weak_ordering compare_lists(const Value::List& a, const Value::List& b) {
+std::weak_ordering compare_lists(const RowValue::List& a, const RowValue::List& b) {
     return std::lexicographical_compare_three_way(a.begin(), a.end(), b.begin(), b.end(), compare_values);
 }
 
-void write_value(WireWriter& out, const Value& value) {
+void write_value(WireWriter& out, const RowValue& value) {
     out.u8(std::to_underlying(value.kind()));
     if (value.number()) write_double(out, *value.number());
     if (value.string()) out.string(*value.string());
     if (value.list()) {
         out.varint(value.list()->size());
-        for (const Value& element : *value.list()) write_value(out, element);
+        for (const RowValue& element : *value.list()) write_value(out, element);
     }
 }
 
-void write_canonical_value(WireWriter& out, const Value& value) {
+void write_canonical_value(WireWriter& out, const RowValue& value) {
     if (value.is_nothing()) {
-        write_value(out, Value::null());
+        write_value(out, RowValue::null());
     } else if (const double* number = value.number()) {
         // Adding 0 turns -0 into 0.
         write_value(out,
-                    Value(std::isnan(*number) ? std::numeric_limits<double>::quiet_NaN() : *number + 0.0));
+                    RowValue(std::isnan(*number) ? std::numeric_limits<double>::quiet_NaN() : *number + 0.0));
     } else if (value.list()) {
-        out.u8(std::to_underlying(Value::Kind::list));
+        out.u8(std::to_underlying(RowValue::Kind::list));
         out.varint(value.list()->size());
-        for (const Value& element : *value.list()) write_canonical_value(out, element);
+        for (const RowValue& element : *value.list()) write_canonical_value(out, element);
     } else {
         write_value(out, value);
     }
 }
 
-Value read_value(WireReader& in) {
+RowValue read_value(WireReader& in) {
     return read_nested_value(in, 0);
 }
 
-void reply_with_value(ReplyWriter& reply, const Value& value) {
+void reply_with_value(ReplyWriter& reply, const RowValue& value) {
     if (value.number()) {
         reply.bulk(text_of_number(*value.number()));
     } else if (value.string()) {
         reply.bulk(*value.string());
     } else if (value.list()) {
         reply.array(value.list()->size());
-        for (const Value& element : *value.list()) reply_with_value(reply, element);
+        for (const RowValue& element : *value.list()) reply_with_value(reply, element);
     } else {
         reply.null();
     }

@@ -21,26 +21,26 @@ namespace torc::aggregate {
 /// Lists nest by at most one level for each step of a pipeline, which has fewer steps than this.
 inline constexpr unsigned kMaxListDepth = 128;
 
-class Value {
+class RowValue {
   public:
     /// A reply leaves out an absent property, and shows a null one. The numbers are sent between nodes.
     enum class Kind : uint8_t { absent, null, number, string, list };
-    using List = std::vector<Value>;
+    using List = std::vector<RowValue>;
 
-    Value() = default;
-    explicit Value(double number) : content_(number) {}
-    explicit Value(std::string text) : content_(std::move(text)) {}
-    explicit Value(std::string_view text) : content_(std::string(text)) {}
-    explicit Value(List list) : content_(std::move(list)) {}
-    static Value null();
-    static Value of_truth(bool truth) { return Value(truth ? 1.0 : 0.0); }
+    RowValue() = default;
+    explicit RowValue(double number) : content_(number) {}
+    explicit RowValue(std::string text) : content_(std::move(text)) {}
+    explicit RowValue(std::string_view text) : content_(std::string(text)) {}
+    explicit RowValue(List list) : content_(std::move(list)) {}
+    static RowValue null();
+    static RowValue of_truth(bool truth) { return RowValue(truth ? 1.0 : 0.0); }
 
     // Inline, the variant's code would be repeated in every function that touches a value.
-    Value(const Value& other);
-    Value(Value&& other) noexcept;
-    Value& operator=(const Value& other);
-    Value& operator=(Value&& other) noexcept;
-    ~Value();
+    RowValue(const RowValue& other);
+    RowValue(RowValue&& other) noexcept;
+    RowValue& operator=(const RowValue& other);
+    RowValue& operator=(RowValue&& other) noexcept;
+    ~RowValue();
 
     Kind kind() const { return static_cast<Kind>(content_.index()); }
     bool is_absent() const { return kind() == Kind::absent; }
@@ -68,11 +68,11 @@ class Value {
 std::string text_of_number(double number);
 
 /// A total order: nothing, numbers (NaN last), strings by their bytes, lists.
-std::weak_ordering compare_values(const Value& a, const Value& b);
-std::weak_ordering compare_lists(const Value::List& a, const Value::List& b);
+std::weak_ordering compare_values(const RowValue& a, const RowValue& b);
+std::weak_ordering compare_lists(const RowValue::List& a, const RowValue::List& b);
 
 struct ValueOrder {
-    bool operator()(const Value& a, const Value& b) const { return compare_values(a, b) < 0; }
+    bool operator()(const RowValue& a, const RowValue& b) const { return compare_values(a, b) < 0; }
 };
 
 inline void write_double(WireWriter& out, double number) {
@@ -82,12 +82,12 @@ inline double read_double(WireReader& in) {
     return std::bit_cast<double>(in.u64());
 }
 
-void write_value(WireWriter& out, const Value& value);
+void write_value(WireWriter& out, const RowValue& value);
 /// Writes the same bytes for values that compare_values() finds equal. read_value() reads them.
-void write_canonical_value(WireWriter& out, const Value& value);
+void write_canonical_value(WireWriter& out, const RowValue& value);
 /// Malformed bytes make the reader fail.
-Value read_value(WireReader& in);
+RowValue read_value(WireReader& in);
 
-void reply_with_value(ReplyWriter& reply, const Value& value);
+void reply_with_value(ReplyWriter& reply, const RowValue& value);
 
 }  // namespace torc::aggregate

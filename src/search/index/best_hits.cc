@@ -122,7 +122,7 @@ class HitSearch {
         const uint64_t mark = budget_.held_bytes();
         const auto lock = run_.contents().read_lock();
         QueryRun::Found found = run_.find();
-        const FoundSet matches = run_.in_scope(std::move(found.documents));
+        const MatchSet matches = run_.in_scope(std::move(found.documents));
         BestHits best{matches->size(), std::min<uint64_t>(request_.skipped, matches->size()), {}};
         if (count == 0 || best.skipped == best.total || !budget_.ok()) return best;
         count = std::min(best.skipped + count, best.total);

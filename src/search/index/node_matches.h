@@ -11,11 +11,11 @@
 namespace torc {
 
 /// A set that the index has, or one that the query made.
-class FoundSet {
+class MatchSet {
   public:
-    FoundSet() = default;
-    explicit FoundSet(const DocumentSet* borrowed) : borrowed_(borrowed) {}
-    explicit FoundSet(DocumentSet own) : own_(std::move(own)) {}
+    MatchSet() = default;
+    explicit MatchSet(const DocumentSet* borrowed) : borrowed_(borrowed) {}
+    explicit MatchSet(DocumentSet own) : own_(std::move(own)) {}
 
     const DocumentSet& operator*() const { return borrowed_ != nullptr ? *borrowed_ : own_; }
     const DocumentSet* operator->() const { return &**this; }
@@ -36,7 +36,7 @@ struct WordVariant {
 
 struct NodeMatches {
     const QueryNode* node = nullptr;
-    FoundSet documents;
+    MatchSet documents;
     std::vector<WordVariant> variants;  // of a word
     /// Only those with words that aren't negated, in the query's order.
     std::vector<NodeMatches> children;

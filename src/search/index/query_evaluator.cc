@@ -52,7 +52,7 @@ class Union {
         else
             builder_.add(set);
     }
-    FoundSet finish() { return count_ == 1 ? FoundSet(first_) : FoundSet(builder_.finish()); }
+    MatchSet finish() { return count_ == 1 ? MatchSet(first_) : MatchSet(builder_.finish()); }
 
   private:
     DocumentSetBuilder builder_;
@@ -63,7 +63,7 @@ class Union {
 }  // namespace query_evaluator_cc
 }  // namespace
 
-FoundSet documents_of(std::span<const WordVariant> variants, DocumentNumber end, QueryBudget& budget) {
+MatchSet documents_of(std::span<const WordVariant> variants, DocumentNumber end, QueryBudget& budget) {
     query_evaluator_cc::Union found(end);
     for (const WordVariant& variant : variants) {
         if (!budget.spend(query_evaluator_cc::steps_for(variant.postings->documents))) break;
@@ -89,14 +89,14 @@ void QueryEvaluator::adopt(NodeMatches& parent, NodeMatches child) {
         budget_.release(child.documents.own_bytes());
 }
 
-FoundSet QueryEvaluator::find_documents(NodeMatches& matches, const DocumentSet& within) {
+MatchSet QueryEvaluator::find_documents(NodeMatches& matches, const DocumentSet& within) {
     using query_evaluator_cc::Kind;
     const QueryNode& node = *matches.node;
     switch (node.kind) {
         case Kind::nothing:
             return {};
         case Kind::everything:
-            return FoundSet(&all());
+            return MatchSet(&all());
         case Kind::all_of:
             return all_of(matches, within);
         case Kind::any_of:
@@ -105,29 +105,29 @@ FoundSet QueryEvaluator::find_documents(NodeMatches& matches, const DocumentSet&
             const uint64_t mark = budget_.held_bytes();
             DocumentSet rest = within.without(*evaluate(node.children[0], within).documents);
             budget_.release_to(mark);
-            return FoundSet(std::move(rest));
+            return MatchSet(std::move(rest));
         }
         case Kind::optional:
             adopt(matches, evaluate(node.children[0], within));
-            return FoundSet(&all());
+            return MatchSet(&all());
         case Kind::word:
             return word(matches);
         case Kind::tags:
             return tags(node);
         case Kind::number:
             budget_.spend(query_evaluator_cc::steps_for(within));
-            return FoundSet(contents_.numbers(node.fields[0]).find({&node.range, 1}, within));
+            return MatchSet(contents_.numbers(node.fields[0]).find({&node.range, 1}, within));
         case Kind::geo:
-            return FoundSet(circle(node, within));
+            return MatchSet(circle(node, within));
         case Kind::vector_range:
-            return FoundSet(ranges_(node.vector));
+            return MatchSet(ranges_(node.vector));
         case Kind::missing:
-            return FoundSet(&contents_.missing(node.fields[0]));
+            return MatchSet(&contents_.missing(node.fields[0]));
     }
     return {};
 }
 
-FoundSet QueryEvaluator::all_of(NodeMatches& matches, const DocumentSet& within) {
+MatchSet QueryEvaluator::all_of(NodeMatches& matches, const DocumentSet& within) {
     using namespace query_evaluator_cc;
     const QueryNode& node = *matches.node;
     std::vector<const QueryNode*> order;
@@ -135,18 +135,18 @@ FoundSet QueryEvaluator::all_of(NodeMatches& matches, const DocumentSet& within)
     for (const QueryNode& child : node.children) order.push_back(&child);
     std::ranges::sort(order, {}, [](const QueryNode* child) { return std::pair(turn_of(*child), child); });
 
-    FoundSet common(&within);
+    MatchSet common(&within);
     for (const QueryNode* child : order) {
         NodeMatches found = evaluate(*child, *common);
-        if (&*found.documents != &all()) common = FoundSet(common->intersection(*found.documents));
+        if (&*found.documents != &all()) common = MatchSet(common->intersection(*found.documents));
         adopt(matches, std::move(found));
         if (common->empty()) return {};
     }
     std::ranges::sort(matches.children, {}, &NodeMatches::node);
     if ((node.slop || node.is_in_order) && matches.children.size() > 1)
-        return FoundSet(near_each_other(matches, *common));
+        return MatchSet(near_each_other(matches, *common));
     // The caller's `within` won't last as long as the result.
-    return &*common == &within ? FoundSet(&all()) : std::move(common);
+    return &*common == &within ? MatchSet(&all()) : std::move(common);
 }
 
 DocumentSet QueryEvaluator::near_each_other(const NodeMatches& matches, const DocumentSet& candidates) {
@@ -162,14 +162,14 @@ DocumentSet QueryEvaluator::near_each_other(const NodeMatches& matches, const Do
     return DocumentSet(near);
 }
 
-FoundSet QueryEvaluator::any_of(NodeMatches& matches, const DocumentSet& within) {
+MatchSet QueryEvaluator::any_of(NodeMatches& matches, const DocumentSet& within) {
     DocumentSetBuilder found(contents_.documents().end());
     for (const QueryNode& child : matches.node->children) {
         NodeMatches own = evaluate(child, within);
         found.add(*own.documents);
         adopt(matches, std::move(own));
     }
-    return FoundSet(found.finish());
+    return MatchSet(found.finish());
 }
 
 void QueryEvaluator::expand(FieldNumber field, const TermPattern& pattern,
@@ -201,7 +201,7 @@ void QueryEvaluator::add_variant(NodeMatches& matches, const IndexTerm* term, ui
     }
 }
 
-FoundSet QueryEvaluator::word(NodeMatches& matches) {
+MatchSet QueryEvaluator::word(NodeMatches& matches) {
     const QueryNode& node = *matches.node;
     if (node.fields.empty()) return {};
     const TermPattern& pattern = node.terms[0];
@@ -221,7 +221,7 @@ FoundSet QueryEvaluator::word(NodeMatches& matches) {
     return documents_of(matches.variants, contents_.documents().end(), budget_);
 }
 
-FoundSet QueryEvaluator::tags(const QueryNode& node) {
+MatchSet QueryEvaluator::tags(const QueryNode& node) {
     query_evaluator_cc::Union found(contents_.documents().end());
     for (const TermPattern& pattern : node.terms) {
         if (!budget_.spend(16)) break;

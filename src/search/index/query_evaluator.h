@@ -32,11 +32,11 @@ class QueryEvaluator {
 
   private:
     const DocumentSet& all() const { return contents_.documents().all(); }
-    FoundSet find_documents(NodeMatches& matches, const DocumentSet& within);
-    FoundSet all_of(NodeMatches& matches, const DocumentSet& within);
-    FoundSet any_of(NodeMatches& matches, const DocumentSet& within);
-    FoundSet word(NodeMatches& matches);
-    FoundSet tags(const QueryNode& node);
+    MatchSet find_documents(NodeMatches& matches, const DocumentSet& within);
+    MatchSet all_of(NodeMatches& matches, const DocumentSet& within);
+    MatchSet any_of(NodeMatches& matches, const DocumentSet& within);
+    MatchSet word(NodeMatches& matches);
+    MatchSet tags(const QueryNode& node);
     DocumentSet circle(const QueryNode& node, const DocumentSet& within);
     DocumentSet near_each_other(const NodeMatches& matches, const DocumentSet& candidates);
     void add_variant(NodeMatches& matches, const IndexTerm* term, uint32_t group, bool needs_stems);
@@ -53,6 +53,6 @@ class QueryEvaluator {
 };
 
 /// `end` is that of the document numbers.
-FoundSet documents_of(std::span<const WordVariant> variants, DocumentNumber end, QueryBudget& budget);
+MatchSet documents_of(std::span<const WordVariant> variants, DocumentNumber end, QueryBudget& budget);
 
 }  // namespace torc

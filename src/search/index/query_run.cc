@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "search/index/match_filter.h"
 #include "search/index/query_evaluator.h"
 #include "search/index/text_scores.h"
 
@@ -64,34 +65,34 @@ QueryRun::QueryRun(const IndexContents& contents, const MatchRequest& request, c
     measure_ranges();
 }
 
-FoundSet QueryRun::documents_with_keys() {
+MatchSet QueryRun::documents_with_keys() {
     const DocumentTable& table = contents_.documents();
-    if (!options_.keys) return FoundSet(&table.all());
+    if (!options_.keys) return MatchSet(&table.all());
     std::vector<DocumentNumber> numbers;
     for (const std::string_view key : *options_.keys)
         if (budget_.spend(32)) table.find_key(key, numbers);
     DocumentSetBuilder builder(table.end());
     builder.add(numbers);
-    return FoundSet(builder.finish());
+    return MatchSet(builder.finish());
 }
 
 QueryRun::Found QueryRun::find() {
     QueryEvaluator evaluator(
         contents_, request_.query.language,
         [this](const VectorClause& clause) { return documents_inside(clause); }, budget_);
-    const FoundSet within = documents_with_keys();
+    const MatchSet within = documents_with_keys();
     // The result borrows from the tree, so the tree must not move.
     Found found{std::make_unique<NodeMatches>(evaluator.evaluate(request_.query.filter, *within)), {}};
-    found.documents = options_.keys ? FoundSet(within->intersection(*found.root->documents))
-                                    : FoundSet(&*found.root->documents);
+    found.documents = options_.keys ? MatchSet(within->intersection(*found.root->documents))
+                                    : MatchSet(&*found.root->documents);
     return found;
 }
 
-FoundSet QueryRun::in_scope(FoundSet documents) {
+MatchSet QueryRun::in_scope(MatchSet documents) {
     const DocumentTable& table = contents_.documents();
     if (table.are_all_in(scope_.shards)) return documents;
     budget_.spend(documents->size() / 2);
-    return FoundSet(
+    return MatchSet(
         documents->filtered([&](DocumentNumber number) { return scope_.shards[table.shard_of(number)]; }));
 }
 
@@ -235,7 +236,7 @@ void QueryRun::visit_all(bool wants_content, const std::function<bool(SearchHit&
     {
         const auto lock = contents_.read_lock();
         Found found = find();
-        const FoundSet documents = in_scope(std::move(found.documents));
+        const MatchSet documents = in_scope(std::move(found.documents));
         if (!budget_.hold(documents->size() * sizeof(DocumentNumber))) return;
         numbers = documents->list();
         scores = scores_of(found, numbers);
@@ -251,6 +252,193 @@ void QueryRun::visit_all(bool wants_content, const std::function<bool(SearchHit&
             return (must_read && !confirm(hit, wants_content)) || visit(hit);
         });
     budget_.release(bytes);
+}
+
+// ---- KNN and VECTOR_RANGE. The index of a vector field has only rounded vectors, so it gives candidates
+// with bounds, and the exact distances come from their documents.
+
+namespace {
+namespace query_run_cc {
+
+/// A KNN whose LIMIT shows fewer than its k hits searches the graph as widely as for k, up to this.
+constexpr uint64_t kMaxEfForUnshownHits = 200;
+
+bool has_vector_range(const QueryNode& node) {
+    return node.kind == QueryNode::Kind::vector_range || std::ranges::any_of(node.children, has_vector_range);
+}
+
+std::pair<double, std::string_view> nearness_of(const SearchHit& hit) {
+    return {hit.distances[0].value_or(0), hit.key()};
+}
+
+}  // namespace query_run_cc
+}  // namespace
+
+std::optional<double> QueryRun::distance_to(const Measure& measure, const Document& document) {
+    const FieldNumber field = measure.clause->field;
+    if (!values_.extract_field(contents_.definition(), document, field)) return std::nullopt;
+    std::optional<double> least;
+    for (const std::string_view blob : values_[field].vectors) {
+        const double distance = measure.distance.to(blob);
+        if (!least || distance < *least) least = distance;
+    }
+    return least;
+}
+
+VectorCandidates QueryRun::search_vectors(const VectorClause& clause, VectorQuery query,
+                                          const DocumentSet& among) {
+    if (among.empty() || !budget_.spend(64)) return {};
+    const MatchFilter filter(contents_.documents(), among, scope_.shards);
+    query.blob = clause.blob;
+    query.epsilon = clause.epsilon;
+    query.filter = filter.passes_all() ? nullptr : &filter;
+    if (scope_.watch) query.watch = std::cref(scope_.watch);
+    Result<VectorCandidates> found = contents_.vectors()[clause.field]->search(query);
+    if (found) return std::move(*found);
+    budget_.stop(std::move(found.error()));
+    return {};
+}
+
+void QueryRun::measure_ranges() {
+    const std::span<Measure> ranges = std::span(measures_).subspan(request_.query.nearest ? 1 : 0);
+    if (ranges.empty()) return;
+    std::vector<VectorCandidates> candidates;
+    {
+        const auto lock = contents_.read_lock();
+        ranges_version_ = contents_.documents().version();
+        // The other conditions of the query spare the reading of documents that can't match.
+        MatchSet among = documents_with_keys();
+        QueryEvaluator evaluator(contents_, request_.query.language, {}, budget_);
+        const uint64_t mark = budget_.held_bytes();
+        const QueryNode& root = request_.query.filter;
+        for (const QueryNode& child : root.children)
+            if (root.kind == QueryNode::Kind::all_of && !query_run_cc::has_vector_range(child))
+                among = MatchSet(among->intersection(*evaluator.evaluate(child, *among).documents));
+        budget_.release_to(mark);
+        for (const Measure& range : ranges) {
+            const VectorClause& clause = *range.clause;
+            candidates.push_back(search_vectors(
+                clause, {.blob = {}, .radius = clause.radius, .ef = clause.ef_runtime}, *among));
+            budget_.hold(candidates.back().list.size() * (sizeof(VectorCandidate) + sizeof(range.inside[0])));
+        }
+    }
+    for (size_t i = 0; i < ranges.size(); ++i) measure_range(ranges[i], candidates[i]);
+}
+
+void QueryRun::measure_range(Measure& measure, const VectorCandidates& candidates) {
+    const VectorClause& clause = *measure.clause;
+    decltype(measure.inside) inside;
+    std::vector<DocumentNumber> to_read;
+    for (const VectorCandidate& candidate : candidates.list) {
+        if (candidate.upper <= clause.radius && clause.distance_name.empty())
+            inside.emplace_back(candidate.document, std::nullopt);
+        else
+            to_read.push_back(candidate.document);
+    }
+    visit_copies(
+        to_read.size(), ranges_version_, [&](size_t at) { return to_read[at]; },
+        [&](size_t at, SearchHit& hit) {
+            const std::optional<Document> document = read(hit.name(), false);
+            const std::optional<double> distance = document ? distance_to(measure, *document) : std::nullopt;
+            if (distance && *distance <= clause.radius) inside.emplace_back(to_read[at], distance);
+            return true;
+        });
+    std::ranges::sort(inside, {}, [](const auto& pair) { return pair.first; });
+    measure.inside = std::move(inside);
+}
+
+DocumentSet QueryRun::documents_inside(const VectorClause& clause) const {
+    const DocumentTable& table = contents_.documents();
+    std::vector<DocumentNumber> numbers;
+    for (const auto& [number, distance] : std::ranges::find(measures_, &clause, &Measure::clause)->inside)
+        if (table.version() == ranges_version_ || table.survivor(number, ranges_version_) != nullptr)
+            numbers.push_back(number);
+    return DocumentSet(numbers);
+}
+
+QueryRun::Candidates QueryRun::nearest_candidates(uint64_t count, bool counts_matches) {
+    const VectorClause& clause = *measures_[0].clause;
+    const uint64_t mark = budget_.held_bytes();
+    const auto lock = contents_.read_lock();
+    const Found found = find();
+    Candidates candidates{.found = {}, .scores = {}, .version = contents_.documents().version()};
+    const DocumentSet& with_vector = contents_.with_vector(clause.field);
+    if (counts_matches)
+        candidates.matches = in_scope(MatchSet(found.documents->intersection(with_vector)))->size();
+
+    const auto least_ef = static_cast<uint32_t>(std::min(clause.count, query_run_cc::kMaxEfForUnshownHits));
+    const uint32_t ef =
+        clause.ef_runtime.value_or(default_ef(contents_.definition().fields[clause.field].vector));
+    count = std::min<uint64_t>(count, with_vector.size());
+    if (count > 0)
+        candidates.found = search_vectors(clause, {.blob = {}, .count = count, .ef = std::max(ef, least_ef)},
+                                          *found.documents);
+    if (count == with_vector.size()) candidates.found.horizon.reset();
+
+    if (request_.scorer) {
+        std::vector<DocumentNumber> numbers;
+        numbers.reserve(candidates.found.list.size());
+        for (const VectorCandidate& candidate : candidates.found.list) numbers.push_back(candidate.document);
+        std::ranges::sort(numbers);
+        const std::vector<double> scores = scores_of(found, numbers);
+        for (size_t i = 0; i < scores.size(); ++i) {
+            const auto place = std::ranges::lower_bound(numbers, candidates.found.list[i].document);
+            candidates.scores.push_back(scores[static_cast<size_t>(place - numbers.begin())]);
+        }
+    }
+    budget_.release_to(mark);
+    budget_.hold(bytes_of_column(candidates.found.list));
+    return candidates;
+}
+
+uint64_t QueryRun::rescore(const Candidates& candidates, uint64_t count, std::vector<SearchHit>& best) {
+    using query_run_cc::nearness_of;
+    const std::vector<VectorCandidate>& list = candidates.found.list;
+    uint64_t dropped = 0;
+    // `best` is a heap with the farthest hit on top.
+    const auto visit = [&](size_t at, SearchHit& hit) {
+        if (best.size() == count && std::pair(list[at].lower, hit.key()) > nearness_of(best.front()))
+            return list[at].lower == nearness_of(best.front()).first;
+        const bool is_confirmed = confirm(hit, true);
+        if (is_confirmed && !hit.distances[0]) hit.distances[0] = distance_to(measures_[0], *hit.document);
+        if (!is_confirmed || !hit.distances[0]) {
+            ++dropped;
+            return true;
+        }
+        if (best.size() == count) {
+            if (nearness_of(hit) >= nearness_of(best.front())) return true;
+            std::ranges::pop_heap(best, {}, nearness_of);
+            budget_.release(best.back().bytes());
+            best.pop_back();
+        }
+        hit.score = candidates.scores.empty() ? 0 : candidates.scores[at];
+        budget_.hold(hit.bytes());
+        best.push_back(std::move(hit));
+        std::ranges::push_heap(best, {}, nearness_of);
+        return true;
+    };
+    visit_copies(list.size(), candidates.version, [&](size_t at) { return list[at].document; }, visit);
+    std::ranges::sort_heap(best, {}, nearness_of);
+    return dropped;
+}
+
+QueryRun::Nearest QueryRun::nearest(uint64_t count) {
+    if (!budget_.ok()) return {};
+    const uint64_t k = measures_[0].clause->count, mark = budget_.held_bytes();
+    count = std::min({count, k, uint64_t{UINT32_MAX}});
+    for (uint64_t asked = count; budget_.ok(); asked *= 2) {
+        budget_.release_to(mark);
+        const Candidates candidates = nearest_candidates(asked, count < k);
+        Nearest nearest;
+        const uint64_t dropped = rescore(candidates, count, nearest.hits);
+        const bool is_full = nearest.hits.size() == count;
+        if (const std::optional<double> horizon = candidates.found.horizon)
+            if (!is_full || nearest.hits.back().distances[0] > *horizon) continue;
+        const uint64_t matches = candidates.matches - std::min(candidates.matches, dropped);
+        nearest.total = is_full ? std::clamp(matches, count, k) : nearest.hits.size();
+        return nearest;
+    }
+    return {};
 }
 
 }  // namespace torc

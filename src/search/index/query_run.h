@@ -47,12 +47,12 @@ class QueryRun {
     // ---- These need the index's lock.
     struct Found {
         std::unique_ptr<NodeMatches> root;
-        FoundSet documents;  // of all shards
+        MatchSet documents;  // of all shards
     };
     /// Evaluates the query's filter. What it holds in the budget is the caller's to release.
     Found find();
     /// Leaves out the documents of other shards.
-    FoundSet in_scope(FoundSet documents);
+    MatchSet in_scope(MatchSet documents);
     /// Is empty if the request has no scorer.
     std::vector<double> scores_of(const Found& found, std::span<const DocumentNumber> documents);
     /// Copies what the index has of a document that matched in that version of the table. Returns false if
@@ -84,9 +84,8 @@ class QueryRun {
         std::vector<double> scores;  // beside them, or empty
         uint64_t version = 0, matches = 0;
     };
-    class Filter;
 
-    FoundSet documents_with_keys();
+    MatchSet documents_with_keys();
     std::optional<Document> read(const DocumentName& name, bool wants_content);
     void fill_values(SearchHit& hit, bool is_indexed);
     bool matches_alone(SearchHit& hit);
@@ -94,7 +93,7 @@ class QueryRun {
     void visit_copies(size_t count, uint64_t version, const std::function<DocumentNumber(size_t)>& number_at,
                       const std::function<bool(size_t, SearchHit&)>& visit);
 
-    // ---- vector_search.cc
+    // ---- KNN and VECTOR_RANGE
     std::optional<double> distance_to(const Measure& measure, const Document& document);
     VectorCandidates search_vectors(const VectorClause& clause, VectorQuery query, const DocumentSet& among);
     void measure_ranges();

@@ -29,7 +29,7 @@ Result<std::string> drop_index_with_documents(CommandPipe& own, std::string_view
             if (auto deleted = own.ask(words); !deleted || deleted->starts_with('-')) return deleted;
         }
     }
-    return own.ask({command, index});
+    return own.ask({command, index, "KEEPDOCS"});
 }
 
 }  // namespace torc

@@ -16,7 +16,7 @@ class CursorTableTest : public testing::Test {
         aggregate::ResultRows rows;
         rows.set_total(static_cast<uint64_t>(size));
         for (int i = 0; i < size; ++i) {
-            const aggregate::Value value(i);
+            const aggregate::RowValue value(i);
             rows.add({{{"n", &value}}});
         }
         return reply_of(table_.open("idx", "ann", std::move(rows), options, now_ms, reply_));

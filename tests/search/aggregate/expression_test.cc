@@ -11,11 +11,11 @@ namespace expression_test_cc {
 
 using testing::HasSubstr;
 
-std::string shown(const Value& value) {
+std::string shown(const RowValue& value) {
     if (value.is_nothing()) return "nil";
     if (!value.list()) return value.to_text();
     std::string text;
-    for (const Value& element : *value.list()) text += "<" + shown(element) + ">";
+    for (const RowValue& element : *value.list()) text += "<" + shown(element) + ">";
     return text;
 }
 
@@ -31,7 +31,8 @@ std::string result_of(std::string_view expression, std::string_view text = "Hell
     if (!parsed) return parsed.error().message;
     const QueryWatch no_watch;
     Budget budget(no_watch, max_bytes);
-    const Value value = evaluate(*parsed, {"", {Value(6), Value(7), Value(), Value(text)}}, budget);
+    const RowValue value =
+        evaluate(*parsed, {"", {RowValue(6), RowValue(7), RowValue(), RowValue(text)}}, budget);
     return budget.ok() ? shown(value) : budget.status().error().message;
 }
 
