@@ -71,7 +71,7 @@ void print(std::vector<Hits> answers) {
 void project(size_t dimensions, size_t count) {
     const std::vector<unsigned char> pixels(std::istreambuf_iterator<char>(std::cin), {});
     const size_t images = pixels.size() / kPixels;
-    std::mt19937_64 random(1);
+    std::mt19937_64 random(1);  // NOLINT(bugprone-random-generator-seed): each call needs the same matrix
     std::normal_distribution<float> normal;
     std::vector<float> matrix(kPixels * dimensions), sum(dimensions);
     for (float& element : matrix) element = normal(random);

@@ -24,6 +24,7 @@ std::vector<std::string> read_list(PayloadReader& in) {
 
 std::vector<std::string> texts_in(const ReplyTree& list) {
     std::vector<std::string> texts;
+    texts.reserve(list.items.size());
     for (const ReplyTree& item : list.items) texts.push_back(item.text);
     return texts;
 }

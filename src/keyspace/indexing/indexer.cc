@@ -127,7 +127,8 @@ Result<void> Indexer::finish_rounds(const KeptIndex& index, const ShardSet& shar
     const std::shared_ptr<const IndexSet> set = current();
     for (const auto& [shard, rounds] : awaited) {
         while (!shard->has_reached(rounds, index) && !index.is_retired.load()) {
-            if (auto stepped = shard->step(set, held); !stepped) return stepped;
+            const Result<void> stepped = shard->step(set, held);
+            if (!stepped && shard->built_generation() < index.first_generation) return stepped;
             if (auto goes_on = watch ? watch() : Result<void>(); !goes_on) return goes_on;
         }
     }
@@ -142,7 +143,7 @@ Result<bool> Indexer::step() {
     for (const auto& kept : set->indexes()) spare_bytes += kept->index.figures().spare_bytes;
     spare_bytes_.store(spare_bytes);
     for (const auto& kept : set->indexes()) {
-        if (!has_worked || !kept->is_built() || !kept->index.link_vectors()) continue;
+        if (!kept->is_built() || !kept->index.link_vectors()) continue;
         kept->count_bytes();
         has_worked = true;
     }

@@ -51,13 +51,13 @@ Result<void> ShardIndexer::step(const std::shared_ptr<const IndexSet>& current, 
         if (held == HeldShards::none) return {};
     }
     if (round_.empty()) {
-        const std::shared_ptr<const IndexSet> replaced =
-            set_;  // so that it isn't freed under the shard's lock
-        if (auto begun = begin_round(current, lock); !begun) return begun;
+        const auto replaced = set_;  // so that it isn't freed under the shard's lock
+        begin_round(current, lock);
     }
     if (held == HeldShards::all || lock) index_some(held, lock);
-    if (round_.empty()) end_round();
-    return {};
+    if (!round_.empty()) return {};
+    end_round();
+    return listing_;
 }
 
 /// It releases `lock`.
@@ -81,24 +81,21 @@ void ShardIndexer::index_some(HeldShards held, std::unique_lock<ShardLock>& lock
 }
 
 /// It releases `lock` if the set has changed.
-Result<void> ShardIndexer::begin_round(const std::shared_ptr<const IndexSet>& current,
-                                       std::unique_lock<ShardLock>& lock) {
+void ShardIndexer::begin_round(const std::shared_ptr<const IndexSet>& current,
+                               std::unique_lock<ShardLock>& lock) {
     if (set_ == nullptr || set_->generation() < current->generation()) set_ = current;
     if (built_generation_.load() < set_->generation()) {
         const auto is_new = [this](const auto& kept) {
             return kept->first_generation > built_generation_.load();
         };
-        const Result<void> listed =
-            std::ranges::any_of(set_->indexes(), is_new) ? list_keys(lock) : Result<void>();
+        listing_ = std::ranges::any_of(set_->indexes(), is_new) ? list_keys(lock) : Result<void>();
         if (lock) lock.unlock();
-        if (!listed) round_.clear();
-        if (!listed) return listed;
+        if (!listing_) round_.clear();
         context_.backlog_keys.fetch_add(std::ssize(round_));
     }
     const std::lock_guard guard(marks_mutex_);
     ++rounds_begun_;
     for (auto marks = std::exchange(marks_, {}); const std::string& name : marks) round_.push_back({name});
-    return {};
 }
 
 /// Any key that changes from now on is marked, because set_ has changed in the same hold of the lock.
@@ -200,9 +197,9 @@ void ShardIndexer::apply(const std::vector<Copied>& batch) {
 void ShardIndexer::end_round() {
     round_.shrink_to_fit();
     for (const auto& kept : set_->indexes())
-        if (kept->first_generation > built_generation_.load()) kept->note_built_shard();
+        if (listing_ && kept->first_generation > built_generation_.load()) kept->note_built_shard();
     const std::lock_guard guard(marks_mutex_);
-    built_generation_.store(set_->generation());
+    if (listing_) built_generation_.store(set_->generation());
     rounds_ended_.store(rounds_begun_);
     has_marks_.store(!marks_.empty());
 }

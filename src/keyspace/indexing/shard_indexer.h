@@ -56,7 +56,8 @@ class ShardIndexer {
         return rounds_ended_.load() >= rounds && built_generation_.load() >= index.first_generation;
     }
 
-    /// Indexes up to 32 keys. It fails if it can't list the keys for a new index, and tries again next time.
+    /// Indexes up to 32 keys. The last step of a round fails if the keys for a new index couldn't be listed.
+    /// The marks are indexed all the same, and the next round lists the keys again.
     Result<void> step(const std::shared_ptr<const IndexSet>& current, HeldShards held);
 
     /// Marks the keys that couldn't be read.
@@ -79,8 +80,7 @@ class ShardIndexer {
         Error error;
     };
 
-    Result<void> begin_round(const std::shared_ptr<const IndexSet>& current,
-                             std::unique_lock<ShardLock>& lock);
+    void begin_round(const std::shared_ptr<const IndexSet>& current, std::unique_lock<ShardLock>& lock);
     Result<void> list_keys(std::unique_lock<ShardLock>& lock);
     void index_some(HeldShards held, std::unique_lock<ShardLock>& lock);
     std::vector<Copied> copy_some(DocumentReader& reader);
@@ -102,6 +102,7 @@ class ShardIndexer {
 
     std::mutex turn_;
     std::vector<Name> round_;  // what is left of it
+    Result<void> listing_;     // of its keys for a new index
 
     std::atomic<bool> has_marks_{false};  // also in round_
     std::atomic<uint64_t> rounds_ended_{0}, built_generation_{0};

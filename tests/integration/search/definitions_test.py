@@ -107,6 +107,14 @@ class Definitions(SearchCase):
             self.assertEqual(sorted(self.clients[1].call("KEYS", "*")), [b"doc:text", b"kept"])
             self.fill()
 
+    def test_the_older_command_for_dropping_deletes_unless_told(self):
+        self.begin()
+        for option, left in ("KEEPDOCS", DOCUMENTS), ("", 0):
+            self.clients[-1].call(*creation("index"))
+            self.clients[0].call("FT.DROP", "index", option)
+            self.expect_view({}, absent=["index"])
+            self.assertEqual(self.clients[1].call("DBSIZE"), left)
+
     def test_a_cursor_is_read_through_any_node(self):
         self.begin()
         self.clients[0].call(*creation("index"))

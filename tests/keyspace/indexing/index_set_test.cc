@@ -56,7 +56,8 @@ TEST_F(IndexSets, AnIndexOfAllKeysSkipsLockTables) {
 TEST_F(IndexSets, ARuleMayMoveTheKeysOfItsPrefixAndAnyKeyWithATag) {
     const IndexSet set = set_of({}, {"a:b"});
     KeptIndex& index = *set.indexes().front();
-    for (const char* rule : {"a:*", "a:bc*", "a:b1"}) EXPECT_TRUE(index.may_hold(RulePattern::parse(rule))) << rule;
+    for (const char* rule : {"a:*", "a:bc*", "a:b1"})
+        EXPECT_TRUE(index.may_hold(RulePattern::parse(rule))) << rule;
     for (const char* rule : {"a:", "a:c*"}) EXPECT_FALSE(index.may_hold(RulePattern::parse(rule))) << rule;
     index.has_tagged_keys = true;
     EXPECT_TRUE(index.may_hold(RulePattern::parse("a:c*")));

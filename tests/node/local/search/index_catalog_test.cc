@@ -20,7 +20,8 @@ class IndexCatalogs : public testing::Test {
         clock.advance_ms(1);
         return catalog.change([&](IndexDefinitions& all) -> Result<void> {
             const std::string_view words[] = {name, "SCHEMA", field, "TAG"};
-            all.indexes[std::string(name)] = std::make_shared<const IndexDefinition>(*parse_definition(words));
+            all.indexes[std::string(name)] =
+                std::make_shared<const IndexDefinition>(*parse_definition(words));
             return {};
         });
     }

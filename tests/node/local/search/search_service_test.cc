@@ -124,6 +124,19 @@ TEST_F(Searches, AFailedReadIsAnErrorAndNeverAMissingDocument) {
     EXPECT_GE(errors, keys.size());
 }
 
+TEST_F(Searches, AnIndexThatCannotBeBuiltDoesNotStopTheOthers) {
+    Connection& client = begin({"--appendonly", "yes"});
+    EXPECT_THAT(tagged(client, "a"), IsEmpty());
+    client("SET {same}cold v");
+    unload_to_log(*node->core().store, "{same}cold");
+    const FailingRead failing(*disk, 1, true);
+    client("FT.CREATE new SCHEMA t TAG\r\nHSET d:{same} t a");
+    EXPECT_THAT(client("FT.SEARCH new *"), StartsWith("-ERR reading keys from disk failed"));
+    client("HSET d:{same}2 t a");
+    EXPECT_THAT(tagged(client, "a"), ElementsAre("d:{same}", "d:{same}2"));
+    EXPECT_EQ(node->core().search->facts().backlog_keys, 0U);
+}
+
 TEST_F(Searches, AnIndexCountsAsMemoryUntilItIsDropped) {
     start();
     Connection& client = connect();
