@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "bus/worker_host.h"
+#include "cluster/wire/node_id.h"
 #include "commands/search/search_access.h"
 #include "keyspace/indexing/indexer.h"
 #include "node/local/search/graph_files.h"
