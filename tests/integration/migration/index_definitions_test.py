@@ -227,6 +227,7 @@ class OneServer(DefinitionsCase):
         fill(node)
         run(node, "FT.CREATE vectors SCHEMA v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2", "HSET x v 1234",
             "FT.INFO vectors")
+        wait_for("the vector is linked", lambda: not re.search(rb"unlinked_vectors=[1-9]", node.call("INFO", "search")))
         expected = definitions(node)
         node.terminate()
         self.assertTrue((self.root / "torc/search-graphs").exists())
