@@ -127,14 +127,17 @@ def p99_beside(queries: Sequence[Command], torc: Node, options: argparse.Namespa
 
 
 def latency(options: argparse.Namespace, report: Report) -> None:
+    """The second load may take all processors, so it also delays the client that measures."""
+    loads = {"1 stream": SLOW_QUERIES[:1], f"{2 * len(SLOW_QUERIES)} streams": 2 * SLOW_QUERIES}
     with running("torc", options.torc, []) as torc:
         cpu_to_index(torc, options.documents)
         load(options, torc.port, "fill", keys=GET_KEYS)
-        at_rest, beside, took = [], [], []
-        for _ in range(TURNS):
-            at_rest.append(p99_beside([], torc, options)[0])
-            p99, seconds = p99_beside(2 * SLOW_QUERIES, torc, options)
-            beside.append(p99)
-            took += seconds
-    what = f"GET's p99 beside {2 * len(SLOW_QUERIES)} streams of queries that take {milli(statistics.mean(took))}"
-    report.line(what, statistics.median(beside), micro, statistics.median(at_rest), "at rest", bar=3.0)
+        for name, queries in loads.items():
+            at_rest, beside, took = [], [], []
+            for _ in range(TURNS):
+                at_rest.append(p99_beside([], torc, options)[0])
+                p99, seconds = p99_beside(queries, torc, options)
+                beside.append(p99)
+                took += seconds
+            what = f"GET's p99 beside {name} of queries that take {milli(statistics.mean(took))}"
+            report.line(what, statistics.median(beside), micro, statistics.median(at_rest), "at rest", bar=3.0)
