@@ -118,14 +118,14 @@ Routed SearchRouter::route_cursor(const RouteInput& in) {
 
 // ---- changes
 
-/// Some libraries create their indexes before each write, so that refusal needs no other node.
+/// Some libraries create their indexes before each write, so that refusal needs no other node. A change
+/// reaches a majority before it is forwarded, so that a node in a minority refuses it without doubt.
 Routed SearchRouter::route_change(const RouteInput& in) {
     if (in.is_from_client()) {
         IndexDefinitions trial = *service_.definitions();
         const Result<void> tried = apply_index_change(request_of(in), trial);
-        const bool may_be_stale =
-            !exchange_.is_recent() || (!tried && tried.error().kind == ErrorKind::not_found);
-        if (may_be_stale && waits_for_exchange(in)) return Routed::wait;
+        const bool is_settled = !tried && tried.error().kind != ErrorKind::not_found && exchange_.is_recent();
+        if (!is_settled && waits_for_exchange(in)) return Routed::wait;
         if (!tried && !lacks_majority(in)) return in.refuse(tried.error().message);
     }
     if (in.is_from_client() && !lacks_majority(in) && remote_coordinator_of(peers_.plans.plan(0)) != 0 &&
