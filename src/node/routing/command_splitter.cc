@@ -4,6 +4,7 @@
 #include <map>
 
 #include "cluster/wire/slots.h"
+#include "commands/script/script_words.h"
 #include "keyspace/cells/flush_mark.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/local/core/command_databases.h"
@@ -130,7 +131,7 @@ Routed CommandSplitter::route_flush(const RouteInput& in, PartSender* leaders) {
     const RingState& ring = peers_.plans.ring().state();
     if (ring.members.empty()) return in.refuse(kNotInACluster);
     const Args args = in.args;
-    if (args.size() > 2 || (args.size() == 2 && !word_is(args[1], "sync") && !word_is(args[1], "async")))
+    if (args.size() > 2 || (args.size() == 2 && !is_flush_mode(args[1])))
         return Routed::here;  // the command reports the error, and changes nothing
     if (!in.client.replies->empty()) return in.wait_for_replies();
     const auto flush = std::make_shared<Flush>();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/cluster_errors.h"
+#include "commands/script/script_words.h"
 #include "commands/search/index_changes.h"
 #include "node/local/core/command_databases.h"
 #include "resp/number.h"
@@ -157,8 +158,7 @@ void SearchRouter::ran(ClientCore& client, const CommandSpec& spec, size_t mark)
 
 Routed SearchRouter::drop_before_flush(const RouteInput& in) {
     const Args args = in.args;
-    const bool is_valid =
-        args.size() == 1 || (args.size() == 2 && (word_is(args[1], "sync") || word_is(args[1], "async")));
+    const bool is_valid = args.size() == 1 || (args.size() == 2 && is_flush_mode(args[1]));
     const bool flushes_indexed = (in.spec().flags & kOtherDb) != 0 || selected_db(*in.client.state) == 0;
     if (!is_valid || !flushes_indexed || !service_.catalog().has_entries()) return Routed::here;
     const std::shared_ptr<SearchProgress> search = search_progress_of(in.client);
