@@ -60,7 +60,7 @@ class BackupAccess {
 
     /// Call it after each change of the function libraries, which aren't in the log.
     virtual void note_functions() = 0;
-    /// The same for the search indexes. `encoded`: as encode_saved_indexes() returns them.
+    /// Notes the search indexes for later backups. `encoded` is a result of encode_saved_indexes().
     virtual void note_indexes(std::string encoded) = 0;
 };
 

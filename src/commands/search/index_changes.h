@@ -1,4 +1,4 @@
-// What the router and the dispatcher need to know about the commands that change the definitions of indexes.
+// Lets the router and the dispatcher try out and classify the commands that change index definitions.
 //
 // Thread rule: any thread. An error's message is a whole error reply.
 #pragma once

@@ -1,4 +1,4 @@
-// What INFO, MEMORY STATS and the metrics say about search.
+// Reports the figures of search to INFO, MEMORY STATS and the metrics.
 #pragma once
 
 #include <cstdint>

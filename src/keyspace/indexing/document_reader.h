@@ -30,8 +30,8 @@ class DocumentReader final : public DocumentSource {
 
     Copy read(const DocumentName& name, const Fields* fields) override;
 
-    /// The same under the lock of the key's shard. ErrorKind::busy: call prepare_retries() without the lock,
-    /// and try again. Unless it `may_wait`, it fails in that way where it would wait for the disk.
+    /// Acts as read() for a caller that holds the key's shard. After ErrorKind::busy, call prepare_retries()
+    /// without the lock and try again. Unless `may_wait` is set, a read from disk gives that error.
     Copy read_locked(const DocumentName& name, const Fields* fields, bool may_wait);
     /// Brings the records that were missed into the page cache.
     void prepare_retries();

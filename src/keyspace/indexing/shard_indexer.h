@@ -22,7 +22,7 @@
 
 namespace torc {
 
-/// What all shards have in common.
+/// Holds the store, the clock and the counters that the indexers of all shards share.
 struct IndexingContext {
     Store& store;
     const Clock& clock;

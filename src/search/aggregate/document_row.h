@@ -9,7 +9,7 @@
 
 namespace torc::aggregate {
 
-/// What the plan needs of each match. It points into the plan.
+/// Lists the values that the plan needs of each match. The result points into the plan.
 MatchRequest match_request_of(const Plan& plan);
 
 /// Overwrites `row`, and moves from the match's values.

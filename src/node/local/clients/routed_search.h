@@ -1,4 +1,4 @@
-// What the router has collected for a search command, over all its attempts (node/search).
+// Keeps the answers that the router collects for a search command over all its attempts (node/search).
 //
 // Thread rule: the connection's thread.
 #pragma once
@@ -10,7 +10,7 @@
 namespace torc {
 
 struct RoutedSearch {
-    /// Of a query that other nodes have answered: their parts, which cover each shard once.
+    /// The parts with which the nodes have answered a query. They cover each shard once.
     std::vector<std::string> parts;
     uint64_t digest = 0;  // of the definition with which they were made
 };
