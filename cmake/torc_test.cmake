@@ -58,7 +58,7 @@ function(torc_programs_in result)
   set(${result} "${programs}" PARENT_SCOPE)
 endfunction()
 
-# scripts/stage_inputs.py reads this list: a line for each test, with its name, stages, programs and definition.
+# scripts/stage_inputs.py reads this list: a line for each test, with its name, stage, programs and definition.
 # ctest's own list lacks the command of a test whose program isn't built yet.
 function(torc_write_test_list)
   get_property(lines GLOBAL PROPERTY TORC_TEST_LIST)
@@ -67,14 +67,13 @@ endfunction()
 cmake_language(DEFER CALL torc_write_test_list)
 
 # torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ...)
-#   ALSO         the builds that have the test, besides release: asan, tsan, arm64. Only `scripts/test --full` runs them
-#   ALWAYS_ASAN  the default run has the asan build's test too, and builds what that needs
-#   FULL         only `scripts/test --full` runs it, in the release build too
-#   TIMEOUT      seconds, tripled under emulation; tests with a longer one start first
-#   SERIAL       no other test runs beside it
+#   ALSO     the builds that have the test, besides release: asan, tsan, arm64. Only `scripts/test --full` runs them
+#   FULL     only `scripts/test --full` runs it, in the release build too
+#   TIMEOUT  seconds, tripled under emulation; tests with a longer one start first
+#   SERIAL   no other test runs beside it
 # A test that lacks optional data from outside the repository exits with 77, and ctest lists it as skipped.
 function(torc_test)
-  cmake_parse_arguments(ARG "SERIAL;FULL;ALWAYS_ASAN" "NAME;TIMEOUT" "LABELS;ALSO;COMMAND;ENVIRONMENT" ${ARGN})
+  cmake_parse_arguments(ARG "SERIAL;FULL" "NAME;TIMEOUT" "LABELS;ALSO;COMMAND;ENVIRONMENT" ${ARGN})
   set(name ${ARG_NAME})
   if(NOT TORC_TEST_BUILD STREQUAL "release")
     if(NOT TORC_TEST_BUILD IN_LIST ARG_ALSO)
@@ -82,25 +81,19 @@ function(torc_test)
     endif()
     set(name ${TORC_TEST_BUILD}.${ARG_NAME})
   endif()
-  set(stages default)
+  set(stage default)
   if(ARG_FULL OR NOT TORC_TEST_BUILD STREQUAL "release")
-    torc_stage_of(${name} stages)
-  endif()
-  if(ARG_ALWAYS_ASAN AND TORC_TEST_BUILD STREQUAL "asan")
-    list(APPEND stages default)
+    torc_stage_of(${name} stage)
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
   torc_programs_in(programs ${ARG_COMMAND} ${ARG_ENVIRONMENT})
-  set(labels ${ARG_LABELS} ${TORC_TEST_BUILD})
-  foreach(stage ${stages})
-    list(APPEND labels stage-${stage})
-    if(NOT TARGET ${stage}-programs)
-      add_custom_target(${stage}-programs)
-    endif()
-    if(programs)
-      add_dependencies(${stage}-programs ${programs})
-    endif()
-  endforeach()
+  set(labels ${ARG_LABELS} ${TORC_TEST_BUILD} stage-${stage})
+  if(NOT TARGET ${stage}-programs)
+    add_custom_target(${stage}-programs)
+  endif()
+  if(programs)
+    add_dependencies(${stage}-programs ${programs})
+  endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
@@ -119,7 +112,7 @@ function(torc_test)
     set_tests_properties(${name} PROPERTIES RUN_SERIAL ON)
   endif()
   set_property(GLOBAL APPEND_STRING PROPERTY TORC_TEST_LIST
-    "${name}\t${stages}\t${programs}\t${ARG_COMMAND};${ARG_ENVIRONMENT};${ARG_TIMEOUT};${ARG_SERIAL}\n")
+    "${name}\t${stage}\t${programs}\t${ARG_COMMAND};${ARG_ENVIRONMENT};${ARG_TIMEOUT};${ARG_SERIAL}\n")
 endfunction()
 
 # torc_sharded_test(8 NAME unit.sim_rest ...) divides a GoogleTest program's tests among unit.sim_rest.1 to .8, so that

@@ -24,7 +24,7 @@ torc_test(FULL NAME compat.reference-against-itself LABELS compat COMMAND redis-
 if(TARGET torc-server)
   torc_test(NAME compat.cases LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --timeout-ms 30000 --differences ${differences} ${cases})
-  torc_test(NAME compat.cluster-of-one LABELS compat TIMEOUT 600 ALSO asan
+  torc_test(FULL NAME compat.cluster-of-one LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes
       --timeout-ms 30000 --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt ${cases})
   torc_test(FULL NAME compat.arm64-cases LABELS compat TIMEOUT 1800

@@ -28,6 +28,7 @@ from typing import Any
 from new_files import all_files
 
 TABLE = "scripts/test-inputs.txt"
+PASSED = "scripts/tests-passed.txt"  # it holds keys, so it can't be an input of one
 QUOTED_FILE = re.compile(rb"""["'](?:\.*/)*(\w[\w./-]*\.\w+|\*\.md)["']""")
 NOT_A_HELPER = re.compile(r"(_test\.(py|cc)|CMakeLists\.txt|\.md)$")
 
@@ -35,13 +36,15 @@ NOT_A_HELPER = re.compile(r"(_test\.(py|cc)|CMakeLists\.txt|\.md)$")
 @dataclasses.dataclass(frozen=True)
 class Test:
     name: str
-    stages: list[str]
+    stage: str
     key: str
     files: set[str]
 
 
 def digest(value: object) -> str:
-    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()
+    """Equal in all clones, because it leaves out the path of the source."""
+    text = json.dumps(value, sort_keys=True).replace(json.dumps(os.getcwd())[1:-1], "")
+    return hashlib.sha256(text.encode()).hexdigest()[:20]
 
 
 def reachable(start: Iterable[str], neighbours: Callable[[str], Iterable[str]]) -> set[str]:
@@ -55,7 +58,7 @@ def reachable(start: Iterable[str], neighbours: Callable[[str], Iterable[str]]) 
 
 @functools.cache
 def tree() -> list[str]:
-    return sorted(path for path in all_files() if os.path.isfile(path))
+    return sorted(path for path in all_files() if os.path.isfile(path) and path != PASSED)
 
 
 @functools.cache
@@ -163,14 +166,14 @@ class Build:
         return [self.targets[id_] for id_ in sorted(ids)]
 
     def test(self, line: str) -> Test:
-        name, stages, programs, definition = line.split("\t")
+        name, stage, programs, definition = line.split("\t")
         targets = self.needed_for(programs.split(";"))
         own = {source["path"] for target in targets for source in target["sources"]} & matching("*")
         files = reachable(own.union(*map(named_by, definition.split(";"))), quoted_in)
         files = files.union(*(listed for names, listed in table() if re.search(names, name)))
         flags = [[target.get("compileGroups"), target.get("link")] for target in targets]
         key = digest([name, definition, flags, [snapshot(path)[1] for path in sorted(files)], machine()])
-        return Test(name, stages.split(";"), key, files)
+        return Test(name, stage, key, files)
 
     def tests(self) -> list[Test]:
         return [self.test(line) for line in self.read(self.folder / "tests.tsv").splitlines()]

@@ -4,9 +4,10 @@
   stage_results.py begin [--again] STAGE=PRESET,...   prints a regular expression for the tests that have yet to pass
   stage_results.py record STAGE                       copies the output of the build and of ctest, and keeps each result
   stage_results.py report FOLDER STAGE=PRESET,... ... prints a line for each stage, and fails unless all have passed
+  stage_results.py share FOLDER STAGE=PRESET,... ...  writes the passed tests into scripts/tests-passed.txt
 
-The presets must be configured: in build for `begin`, and in FOLDER for `report`. A stage has passed when each of its
-tests has passed with its present inputs (stage_inputs.py).
+The presets must be configured: in build for `begin`, and otherwise in FOLDER. A stage has passed when each of its tests
+has passed with its present inputs (stage_inputs.py), in this clone or else according to that file.
 """
 
 import functools
@@ -15,7 +16,7 @@ import re
 import sys
 from pathlib import Path
 
-from stage_inputs import Build, Test, check_table, digest, snapshot, stamp
+from stage_inputs import PASSED, Build, Test, check_table, digest, snapshot, stamp
 
 STAGES = Path("build/stages")
 RESULTS = STAGES / "results"
@@ -36,14 +37,20 @@ def tests_of(stage: str, builds: list[Path]) -> list[Test]:
     """Returns none if one of the builds isn't configured, because the others' tests aren't the whole stage."""
     if not all(map(tests_in, builds)):
         return []
-    return [test for build in builds for test in tests_in(build) if stage in test.stages]
+    return [test for build in builds for test in tests_in(build) if test.stage == stage]
+
+
+@functools.cache
+def shared_results() -> dict[str, tuple[str, float]]:
+    lines = Path(PASSED).read_text().splitlines() if Path(PASSED).exists() else []
+    return {key: ("passed", float(seconds)) for _, key, seconds in map(str.split, lines)}
 
 
 def result_of(test: Test) -> tuple[str, float]:
     """Returns "passed" or "FAILED" with the seconds that the test took, or "" if it has no result."""
     path = RESULTS / test.key
     if not path.exists():
-        return "", 0
+        return shared_results().get(test.key, ("", 0))
     verdict, seconds = path.read_text().split()
     return verdict, float(seconds)
 
@@ -58,7 +65,7 @@ def begin(argument: str, again: bool) -> None:
     for test in tests if again else []:
         (RESULTS / test.key).unlink(missing_ok=True)
     pending = {test.name: [test.key, {path: snapshot(path)[0] for path in test.files}]
-               for test in tests if result_of(test)[0] != "passed"}
+               for test in tests if again or result_of(test)[0] != "passed"}
     (STAGES / f"{stage}.pending").write_text(json.dumps(pending))
     if pending:
         print(f"^({'|'.join(map(re.escape, pending))})$")
@@ -109,6 +116,13 @@ def report(folder: Path, arguments: list[str]) -> bool:
     return all(text.startswith("passed") for text in summaries.values())
 
 
+def share(folder: Path, arguments: list[str]) -> None:
+    tests = [test for argument in arguments for test in tests_of(*parse_stage(argument, folder))]
+    lines = [f"{test.name} {test.key} {result_of(test)[1]:.0f}\n" for test in tests if result_of(test)[0] == "passed"]
+    Path(PASSED).write_text("".join(sorted(lines)))
+    print(f"{PASSED} lists {len(lines)} tests")
+
+
 def main() -> None:
     match sys.argv[1:]:
         case ["begin", "--again", stage]:
@@ -119,6 +133,8 @@ def main() -> None:
             record(stage)
         case ["report", folder, *stages]:
             sys.exit(0 if report(Path(folder), stages) else 1)
+        case ["share", folder, *stages]:
+            share(Path(folder), stages)
         case _:
             sys.exit(__doc__)
 

@@ -6,9 +6,6 @@ include(${CMAKE_SOURCE_DIR}/cmake/seed_ranges.cmake)
 # ThreadSanitizer is for the folders whose code several threads share.
 set(tsan_folders base search engine keyspace control node server)
 
-# These parse the bytes of clients, so the default run has their tests under ASan too. They must need few libraries.
-set(always_asan_folders resp types rdb)
-
 # Tests are compiled more often than they run, so they are not optimized; what they test is.
 add_compile_options(-O0)
 
@@ -17,6 +14,7 @@ add_compile_options(-O0)
 set(left_out_cluster FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
     RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
     TokenAllocator.TheLightest*)
+set(left_out_node QuorumsOfSmallRings.EveryKindOfMove*)
 set(left_out_repl ReapingModel.*Random*)
 set(left_out_sim Kept/* */EmptyNode.*/LinearizableSharded5 Matrix/*_5
     VerifyingClients.* LeasesOnALargeRing.* Linearizable/CrossShard.* Linearizable/KeyMoves.*)
@@ -174,19 +172,15 @@ foreach(folder base tls resp client types rdb search import export tools verify 
     torc_sharded_test(${shards} FULL NAME unit.${folder}_slow LABELS unit TIMEOUT ${timeout} ALSO ${builds} ${short_models}
       COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
-  set(timeout 1200)
-  if(folder STREQUAL "sim")
-    set(timeout 1800)  # the longest suite starts first
+  set(quick_tests LABELS unit ${short_models} COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
+  if(shards EQUAL 1)
+    torc_test(NAME unit.${folder} TIMEOUT 1200 ALSO asan tsan arm64 ${quick_tests})
+  else()
+    # The default run has time for one shard, which the hash of the sources chooses.
+    math(EXPR index "${TORC_FIRST_SEED} % ${shards}")
+    torc_test(NAME unit.${folder} TIMEOUT 1800 ${quick_tests} ENVIRONMENT GTEST_TOTAL_SHARDS=${shards} GTEST_SHARD_INDEX=${index})
+    torc_sharded_test(${shards} FULL NAME unit.${folder} TIMEOUT 1800 ALSO asan arm64 ${quick_tests})
   endif()
-  if(NOT TORC_TEST_BUILD STREQUAL "asan")
-    set(shards 1)  # the simulator's tests take half an hour only under ASan
-  endif()
-  set(always_asan "")
-  if(folder IN_LIST always_asan_folders)
-    set(always_asan ALWAYS_ASAN)
-  endif()
-  torc_sharded_test(${shards} ${always_asan} NAME unit.${folder} LABELS unit TIMEOUT ${timeout} ALSO asan tsan arm64 ${short_models}
-    COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 torc_test(NAME unit.slow_share LABELS unit TIMEOUT 300 ${short_models}
   COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/scripts/unit_share.py ${excluded_tests})
@@ -199,17 +193,17 @@ if(TARGET vopr)
   torc_test(NAME vopr.transactions LABELS sim TIMEOUT 900 COMMAND vopr --transactions ${seeds} --for 10)
   torc_test(NAME vopr.leases LABELS sim TIMEOUT 900 COMMAND vopr --leases ${seeds} --for 10)
   # A node is drained while a partition holds up its quorum reads.
-  torc_test(NAME vopr.read_across_drain LABELS sim COMMAND vopr --leases --seed 1642593447)
+  torc_test(FULL NAME vopr.read_across_drain LABELS sim COMMAND vopr --leases --seed 1642593447)
   # A paused node gets a DBSIZE for shards that a join has taken from it, and that a drain is about to give back.
-  torc_test(NAME vopr.walk_across_two_moves LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 3141579449)
+  torc_test(FULL NAME vopr.walk_across_two_moves LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 3141579449)
   # A bit flips in the name of a deleted key, and a client reads that key.
-  torc_test(NAME vopr.read_of_lost_tombstone LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 3141579521)
+  torc_test(FULL NAME vopr.read_of_lost_tombstone LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 3141579521)
   # A paused node resumes with a part of a flush that another node has run in its place.
-  torc_test(NAME vopr.flush_sent_twice LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 1299202706)
+  torc_test(FULL NAME vopr.flush_sent_twice LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 1299202706)
   # A coordinator misses writes of the other datacenter, whose last member is then drained.
-  torc_test(NAME vopr.last_datacenter_leaves LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 1590221965)
+  torc_test(FULL NAME vopr.last_datacenter_leaves LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 1590221965)
   # A read meets a record whose key is damaged, beside the sound record that has replaced it.
-  torc_test(NAME vopr.replaced_lost_record LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 848375402)
+  torc_test(FULL NAME vopr.replaced_lost_record LABELS sim COMMAND vopr --no-provisional --nodes 3 --seed 848375402)
   torc_seed_ranges(vopr.three_nodes 500 vopr --nodes 3)
   torc_seed_ranges(vopr.five_nodes 500 vopr --nodes 5)
   torc_seed_ranges(vopr.leases_long 300 vopr --leases)
@@ -217,11 +211,11 @@ if(TARGET vopr)
   torc_seed_ranges(vopr.linearizable_transactions 200 vopr --linearizable --transactions)
   torc_test(FULL NAME vopr.mutants LABELS sim TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/mutants)
 endif()
-# Files that came after the first release. It takes all processors.
-torc_test(SERIAL NAME style.lint LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint --recent)
+# Files that came after the first release. The long timeout makes it start beside the unit tests, which have no deadlines.
+torc_test(NAME style.lint LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint --recent)
 torc_test(SERIAL FULL NAME style.lint_all LABELS unit TIMEOUT 3600 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint)
 torc_test(NAME unit.scripts LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/new_files_test.py)
-torc_test(NAME unit.scripts_stages LABELS unit TIMEOUT 600 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/stages_test.py)
+torc_test(FULL NAME unit.scripts_stages LABELS unit TIMEOUT 600 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/stages_test.py)
 torc_test(NAME unit.scripts_share LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/unit_share_test.py)
 # Links and anchors in the Markdown files, and the pages that other files name.
 torc_test(NAME docs.links LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/docs/links_test.py)

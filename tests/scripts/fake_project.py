@@ -31,7 +31,6 @@ FILES = {
         """,
     "tests/CMakeLists.txt": """set(here ${CMAKE_CURRENT_SOURCE_DIR})
         torc_test(NAME process.short ALSO asan COMMAND ${here}/server/short_test.py short)
-        torc_test(ALWAYS_ASAN NAME unit.parser ALSO asan COMMAND ${here}/sim/vopr parser ${TORC_TEST_BUILD})
         torc_test(FULL NAME process.first TIMEOUT 90 SERIAL COMMAND ${here}/server/first_test.py first)
         torc_test(FULL NAME process.second TIMEOUT 60 SERIAL COMMAND ${here}/server/second_test.py second)
         torc_test(FULL NAME process.cluster COMMAND ${here}/cluster/ring_test.py ring)

@@ -136,6 +136,18 @@ class Stages(unittest.TestCase):
         self.assertIn("manual/read.md changed meanwhile", self.project.output)
         self.assertRegex(self.status("processes"), "^partial 1 of 2 tests")
 
+    def test_another_clone_resumes_with_the_shared_results(self) -> None:
+        self.project.append("build/during-first", "exit 1")
+        self.full("processes", status=1)
+        self.project.run("--share")
+        shared = (self.project.root / "scripts/tests-passed.txt").read_text()
+        self.setUp()
+        self.project.append("scripts/tests-passed.txt", shared)
+        self.assertEqual(self.full("processes"), ["first"])
+        self.project.append("build/during-second", "exit 1")
+        self.assertEqual(self.full("--again", "processes", status=1), BOTH)
+        self.assertRegex(self.status("processes"), "^FAILED 1 of 2 tests .* process.second$")
+
     def test_a_row_that_matches_nothing_is_an_error(self) -> None:
         self.project.append("scripts/test-inputs.txt", "renamed manual/gone.md\n")
         self.full("clusters", status=1)
@@ -150,11 +162,7 @@ class Stages(unittest.TestCase):
 
     def test_the_default_run_keeps_nothing(self) -> None:
         for _ in range(2):
-            self.assertEqual((self.project.run(), self.project.status), (["parser asan", "parser release", "short"], 0))
-
-    def test_two_stages_share_the_result_of_a_test_that_both_have(self) -> None:
-        self.assertEqual(self.full("asan"), ["parser asan"])
-        self.assertEqual(self.full("default"), ["parser release", "short"])
+            self.assertEqual((self.project.run(), self.project.status), (["short"], 0))
 
 
 if __name__ == "__main__":
