@@ -145,10 +145,11 @@ void Coordinator::on_timer() {
     peers_.hedging.on_tick(peers_.clock.now_ms());
     if (worker_.index == 0) {
         peers_.metadata.on_timer();
-        search_->exchange().on_timer();
+        search_->exchange().renew_lease();
         peers_.events.on_timer();
         peers_.invalidations.on_timer(peers_.local.wall_ms());
     }
+    search_->exchange().on_timer();
     peers_.subscribers.on_timer();
     peers_.paused.poll(true);
     if (GroupDriver* const driver = groups_.driver()) driver->on_timer();

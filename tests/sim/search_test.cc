@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "node/search/definition_exchange.h"
 #include "resp/reply_reader.h"
 #include "resp/reply_tree.h"
 #include "tests/model_runs.h"
@@ -95,6 +96,29 @@ TEST_P(SearchUnderFaults, AQueryHasAllHitsOrFails) {
     }
     for (unsigned machine = 0; machine < cluster_.size(); ++machine) EXPECT_TRUE(check_query(machine));
     EXPECT_GT(present_.size(), 20U);
+}
+
+TEST_P(SearchUnderFaults, ANodeThatHasMissedADropNeverAnswersFromTheIndex) {
+    // The returns fall on different moments between two periodic exchanges.
+    for (int64_t absence_ms = 0; absence_ms < 2000 && !HasFailure(); absence_ms += 500) {
+        ASSERT_EQ(answer(b_, "FT.CREATE i PREFIX 1 doc: SCHEMA t TAG"), "+OK\r\n");
+        ASSERT_TRUE(check_query(a_));
+        for (unsigned other = 0; other < cluster_.size(); ++other) {
+            cluster_.net.cut(a_, other, other != a_);
+            cluster_.net.cut(other, a_, other != a_);
+        }
+        cluster_.run_for(3 * kS + absence_ms * kMs);
+        const int64_t began_us = cluster_.events.now_us();
+        ASSERT_EQ(answer(b_, "FT.DROPINDEX i"), "+OK\r\n");
+        EXPECT_GE(cluster_.events.now_us() - began_us, DefinitionExchange::kLeaseMs * kMs);
+        cluster_.net.heal();
+        std::string reply;
+        for (int tries = 0; !reply.contains("no such index"); cluster_.run_for(20 * kMs)) {
+            reply = answer(a_, "FT.SEARCH i *");
+            ASSERT_TRUE(reply.starts_with('-') && ++tries < 1000) << reply;
+        }
+        for (int step = 0; step < 600 && !cluster_.is_quiet(); ++step) cluster_.run_for(100 * kMs);
+    }
 }
 
 INSTANTIATE_TEST_SUITE_P(Modes, SearchUnderFaults,

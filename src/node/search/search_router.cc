@@ -69,6 +69,12 @@ bool SearchRouter::lacks_majority(const RouteInput& in) const {
 
 // ---- queries
 
+bool SearchRouter::accepts_stale_reads(const RouteInput& in) const {
+    const Consistency level = peers_.levels.level(in.client, false);
+    return level == Consistency::one ||
+           (level == Consistency::local_quorum && peers_.plans.ring().state().has_several_datacenters());
+}
+
 Routed SearchRouter::route_query(const RouteInput& in) {
     if (!in.is_from_client() || peers_.plans.is_alone()) {
         const auto& shards = in.client.cluster.request.walked_shards;
@@ -82,8 +88,9 @@ Routed SearchRouter::route_query(const RouteInput& in) {
     }
     const auto index = request_of(in).readable_index(*service_.definitions(), in.args[1]);
     const bool is_missing = !index && index.error().kind == ErrorKind::not_found;
-    if (is_missing && waits_for_exchange(in)) return Routed::wait;
-    if (is_missing && lacks_majority(in))
+    const bool is_unsure = is_missing || !exchange_.has_lease();
+    if (is_unsure && waits_for_exchange(in)) return Routed::wait;
+    if (is_unsure && lacks_majority(in) && (is_missing || !accepts_stale_reads(in)))
         return in.refuse(fmt::format("{} {}", kNoReplicas, kIndexesLackMajority));
     return index ? gatherer_.gather(in, **index) : in.refuse(index.error().message);
 }
@@ -125,7 +132,7 @@ Routed SearchRouter::route_change(const RouteInput& in) {
     if (in.is_from_client()) {
         IndexDefinitions trial = *service_.definitions();
         const Result<void> tried = apply_index_change(request_of(in), trial);
-        const bool is_settled = !tried && tried.error().kind != ErrorKind::not_found && exchange_.is_recent();
+        const bool is_settled = !tried && tried.error().kind != ErrorKind::not_found && exchange_.has_lease();
         if (!is_settled && waits_for_exchange(in)) return Routed::wait;
         if (!tried && !lacks_majority(in)) return in.refuse(tried.error().message);
     }
@@ -134,7 +141,8 @@ Routed SearchRouter::route_change(const RouteInput& in) {
         ForwardedRequest request;
         request.commands.add(in.args);
         request.write = true;
-        request.deadline_ms = peers_.clock.now_ms() + 4 * peers_.clock.request_timeout_ms();
+        request.deadline_ms =
+            peers_.clock.now_ms() + 4 * peers_.clock.request_timeout_ms() + DefinitionExchange::kLeaseMs;
         return forwarder_.forward(in.client, std::move(request));
     }
     if (waits_for_exchange(in)) return Routed::wait;
@@ -147,7 +155,7 @@ void SearchRouter::ran(ClientCore& client, const CommandSpec& spec, size_t mark)
     if (spec.spread != Spread::index_change || !reply.starts_with('+') || peers_.plans.is_alone()) return;
     const ReplyTicket ticket(client.replies, hold_reply(client, mark));
     (void)service_.catalog().take_urgent();
-    exchange_.start(Awaits::all_live, [ticket](bool has_majority) {
+    exchange_.start(Awaits::all_leases, [ticket](bool has_majority) {
         if (ticket.client() == nullptr) return;
         has_majority ? ticket.complete() : ticket.fail(in_doubt_error(kIndexesLackMajority));
     });
@@ -160,7 +168,7 @@ Routed SearchRouter::drop_before_flush(const RouteInput& in) {
     if (!is_valid || !flushes_indexed || !service_.catalog().has_entries()) return Routed::here;
     const std::shared_ptr<SearchProgress> search = search_progress_of(in.client);
     if (search->has_dropped_indexes)
-        return waits_for_exchange(in, Awaits::all_live) ? Routed::wait : Routed::here;
+        return waits_for_exchange(in, Awaits::all_leases) ? Routed::wait : Routed::here;
     if (!in.client.replies->empty()) return in.wait_for_replies();
     if (waits_for_exchange(in)) return Routed::wait;
     if (service_.definitions()->indexes.empty()) return Routed::here;

@@ -37,6 +37,7 @@ class SearchRouter {
 
     bool waits_for_exchange(const RouteInput& in, Awaits awaits = Awaits::majority);
     bool lacks_majority(const RouteInput& in) const;
+    bool accepts_stale_reads(const RouteInput& in) const;
     IndexRequest request_of(const RouteInput& in) const {
         return {users_, *in.client.state, in.spec(), in.args};
     }

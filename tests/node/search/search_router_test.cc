@@ -28,6 +28,9 @@ class SearchOnRing : public ClusterFixture {
             digest_ = digest_of(*all.indexes["i"]);
             return {};
         }));
+        pass_ms(100);
+        serve(kB, digest_);
+        serve(kC, digest_);
     }
     /// A part without hits, which counts one document for each shard that was asked for.
     static std::string part_for(const ShardSet& shards, uint64_t digest) {
@@ -104,6 +107,15 @@ TEST_F(SearchOnRing, AMinorityNeitherCreatesAnIndexNorReportsOneAsMissing) {
     EXPECT_THAT(client("FT.CREATE i SCHEMA t TAG"), StartsWith("-NOREPLICAS"));
     EXPECT_TRUE(node->core().search->definitions()->indexes.empty());
     EXPECT_THAT(client(kCount), StartsWith("-NOREPLICAS"));
+}
+
+TEST_F(SearchOnRing, AQueryAfterTheLeaseWaitsForAnExchange) {
+    define_index();
+    for (int64_t ms = 0; ms < DefinitionExchange::kLeaseMs; ms += 100) pass_ms(100);
+    Connection& client = connect();
+    EXPECT_EQ(client(kCount), "");
+    EXPECT_TRUE(serve(kB, digest_).none());
+    EXPECT_TRUE(serve(kB, digest_).any());
 }
 
 TEST_F(SearchOnRing, AnOlderMemberPreventsTheFirstIndex) {

@@ -37,7 +37,7 @@ class IndexCatalog final : public ReplicatedMap {
     /// As merge(), but it waits until the result is on disk.
     Result<std::string> merge_and_store(std::string_view updates);
 
-    /// On a cluster: the monotonic time at which the last exchange with a majority began; 0: there was none.
+    /// On a cluster: the monotonic time at which the lease of these definitions began; 0: there was none.
     std::atomic<int64_t> exchanged_ms{0};
 
   private:
