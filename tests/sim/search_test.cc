@@ -103,10 +103,7 @@ TEST_P(SearchUnderFaults, ANodeThatHasMissedADropNeverAnswersFromTheIndex) {
     for (int64_t absence_ms = 0; absence_ms < 2000 && !HasFailure(); absence_ms += 500) {
         ASSERT_EQ(answer(b_, "FT.CREATE i PREFIX 1 doc: SCHEMA t TAG"), "+OK\r\n");
         ASSERT_TRUE(check_query(a_));
-        for (unsigned other = 0; other < cluster_.size(); ++other) {
-            cluster_.net.cut(a_, other, other != a_);
-            cluster_.net.cut(other, a_, other != a_);
-        }
+        isolate(a_);
         cluster_.run_for(3 * kS + absence_ms * kMs);
         const int64_t began_us = cluster_.events.now_us();
         ASSERT_EQ(answer(b_, "FT.DROPINDEX i"), "+OK\r\n");
