@@ -147,7 +147,9 @@ TEST_P(CrossShard, ARestartedCoordinatorRecoversAnOldLockAtOnce) {
         ASSERT_TRUE(cluster_.start(1));
         const int64_t began_us = cluster_.events.now_us();
         EXPECT_EQ(lengths(), "01");
-        EXPECT_LT(cluster_.events.now_us() - began_us, 330 * kMs);  // lengths() alone takes 210 ms
+        // lengths() alone takes 210 ms. The node sweeps every 100 ms, and its first sweep may come before it
+        // coordinates the shard again.
+        EXPECT_LT(cluster_.events.now_us() - began_us, (210 + 2 * 100) * kMs);
         settle();
     }
 }
