@@ -40,10 +40,13 @@ def tests_of(stage: str, builds: list[Path]) -> list[Test]:
     return [test for build in builds for test in tests_in(build) if test.stage == stage]
 
 
+def shared_lines() -> list[str]:
+    return Path(PASSED).read_text().splitlines(keepends=True) if Path(PASSED).exists() else []
+
+
 @functools.cache
 def shared_results() -> dict[str, tuple[str, float]]:
-    lines = Path(PASSED).read_text().splitlines() if Path(PASSED).exists() else []
-    return {key: ("passed", float(seconds)) for _, key, seconds in map(str.split, lines)}
+    return {key: ("passed", float(seconds)) for _, key, seconds in map(str.split, shared_lines())}
 
 
 def result_of(test: Test) -> tuple[str, float]:
@@ -117,8 +120,13 @@ def report(folder: Path, arguments: list[str]) -> bool:
 
 
 def share(folder: Path, arguments: list[str]) -> None:
-    tests = [test for argument in arguments for test in tests_of(*parse_stage(argument, folder))]
-    lines = [f"{test.name} {test.key} {result_of(test)[1]:.0f}\n" for test in tests if result_of(test)[0] == "passed"]
+    """While a stage's build can't be configured here, the lines of unknown tests stay, since they may belong to it."""
+    stages = [tests_of(*parse_stage(argument, folder)) for argument in arguments]
+    tests = {test.name: test for stage in stages for test in stage}
+    lines = [f"{name} {test.key} {result_of(test)[1]:.0f}\n" for name, test in tests.items()
+             if result_of(test)[0] == "passed"]
+    if not all(stages):
+        lines += [line for line in shared_lines() if line.split()[0] not in tests]
     Path(PASSED).write_text("".join(sorted(lines)))
     print(f"{PASSED} lists {len(lines)} tests")
 

@@ -148,6 +148,11 @@ class Stages(unittest.TestCase):
         self.assertEqual(self.full("--again", "processes", status=1), BOTH)
         self.assertRegex(self.status("processes"), "^FAILED 1 of 2 tests .* process.second$")
 
+    def test_sharing_keeps_the_results_of_a_build_that_is_not_configured_here(self) -> None:
+        self.project.append("scripts/tests-passed.txt", "arm64.unit.base key 1\nprocess.first outdated 1\n")
+        self.project.run("--share")
+        self.assertEqual((self.project.root / "scripts/tests-passed.txt").read_text(), "arm64.unit.base key 1\n")
+
     def test_a_row_that_matches_nothing_is_an_error(self) -> None:
         self.project.append("scripts/test-inputs.txt", "renamed manual/gone.md\n")
         self.full("clusters", status=1)
