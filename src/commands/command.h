@@ -152,7 +152,14 @@ enum KeySpecFlag : uint32_t {
     kKeyNotKey = 1u << 8,
     kKeyIncomplete = 1u << 9,
     kKeyVariableFlags = 1u << 10,
+    /// A stream that Redis calls RO, although its consumer groups change. COMMAND doesn't show this flag.
+    kKeyChangesGroups = 1u << 11,
 };
+
+/// True if a command that writes may change a key with these KeySpecFlags.
+constexpr bool may_change_key(uint32_t flags) {
+    return (flags & kKeyRO) == 0 || (flags & kKeyChangesGroups) != 0;
+}
 
 /// Where keys stand among the arguments (https://redis.io/docs/reference/key-specs).
 struct KeySpec {

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cctype>
 #include <cstdlib>
 #include <fstream>
@@ -52,6 +53,14 @@ TEST(CommandTable, RowsAreSound) {
     }
 }
 
+// A cluster would otherwise route the command as a read.
+TEST(CommandTable, AWriteWithKeysChangesOneOfThem) {
+    for (const CommandSpec* spec : CommandTable::instance().all()) {
+        if ((spec->flags & kWrite) == 0 || spec->keys.empty()) continue;
+        EXPECT_TRUE(std::ranges::any_of(spec->keys, may_change_key, &KeySpec::flags)) << spec->name;
+    }
+}
+
 TEST(CommandTable, TheManualHasARowForEachCommand) {
     const char* const root = std::getenv("TORC_SOURCE_DIR");
     std::ifstream file(std::string(root == nullptr ? "." : root) + "/docs/reference/commands.md");
@@ -63,7 +72,9 @@ TEST(CommandTable, TheManualHasARowForEachCommand) {
         if ((spec->flags & kInternal) != 0) continue;
         std::string name(spec->name);
         for (char& c : name) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-        const auto is_there = [&](const char* end) { return first_cells.find(" " + name + end) != std::string::npos; };
+        const auto is_there = [&](const char* end) {
+            return first_cells.find(" " + name + end) != std::string::npos;
+        };
         EXPECT_TRUE(is_there(" ") || is_there(",")) << name;
     }
 }

@@ -121,6 +121,7 @@ torc_test(NAME process.configured_users LABELS process TIMEOUT 240 COMMAND ${pyt
 torc_test(NAME process.several_slots LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/several_slots_test.py ${server})
 set(cross_shard_test ${python} ${here}/cluster/cross_shard_test.py ${server})
 torc_test(NAME process.cross_shard LABELS process TIMEOUT 300 ALSO asan tsan COMMAND ${cross_shard_test} Leaderless)
+torc_test(FULL NAME process.cross_shard_refusals LABELS process TIMEOUT 300 COMMAND ${cross_shard_test} AllCoordinate)
 torc_test(FULL NAME process.cross_shard_linearizable LABELS process TIMEOUT 400 COMMAND ${cross_shard_test} Linearizable)
 torc_test(SERIAL FULL NAME process.cross_shard_moving_keys LABELS process TIMEOUT 1200 ALSO asan tsan COMMAND ${cross_shard_test} MovingKeys MovingLinearizableKeys)
 set(slow_transaction_test ${python} ${here}/cluster/slow_transaction_test.py ${server} ${tool})

@@ -417,8 +417,8 @@ void xreadgroup(Call& call) {
     read(call, true);
 }
 
-constexpr KeySpec streams_behind(int begin_index) {
-    return {.flags = kKeyRO | kKeyAccess,
+constexpr KeySpec streams_behind(int begin_index, uint32_t flags = 0) {
+    return {.flags = kKeyRO | kKeyAccess | flags,
             .begin = KeySpec::Begin::keyword,
             .begin_index = begin_index,
             .begin_keyword = "streams",
@@ -426,7 +426,7 @@ constexpr KeySpec streams_behind(int begin_index) {
             .limit = 2};
 }
 constexpr KeySpec kReadsStreams[] = {streams_behind(1)};
-constexpr KeySpec kReadsOfGroup[] = {streams_behind(4)};
+constexpr KeySpec kReadsOfGroup[] = {streams_behind(4, kKeyChangesGroups)};
 constexpr uint64_t kWaits = kCatStream | kCatSlow | kCatBlocking;
 
 constexpr CommandSpec kCommands[] = {

@@ -68,7 +68,7 @@ void CommandRules::add_facts(const RouteInput& in, const RingTable& ring, Comman
         for (const KeyPosition& position : key_positions(spec, in.args)) {
             const std::string_view key = in.args[static_cast<size_t>(position.index)];
             keys.add_named(ring, key,
-                           {slot_of(in, key), may_change_data(spec) && (position.flags & kKeyRO) == 0});
+                           {slot_of(in, key), may_change_data(spec) && may_change_key(position.flags)});
         }
     }
     command.is_from_client = in.is_from_client();

@@ -34,7 +34,7 @@ void DeclaredKeys::for_each_access(const Visit& visit) const {
         const ScriptHabits::Habit* const habit = runs_lua(spec) ? parts_.scripts.find(spec, words) : nullptr;
         for_each_use(spec, words, [&](const Use& use) {
             visit(use.name,
-                  (use.flags & kKeyRO) == 0 && (habit == nullptr || !habit->only_reads(use.number)));
+                  may_change_key(use.flags) && (habit == nullptr || !habit->only_reads(use.number)));
         });
     });
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Commands, transactions and scripts on several slots of five nodes, compared with a single server.
 
-usage: cross_shard_test.py SERVER [Leaderless | Linearizable | MovingKeys | MovingLinearizableKeys]
+usage: cross_shard_test.py SERVER [Leaderless | Linearizable | MovingKeys | MovingLinearizableKeys | AllCoordinate]
 """
 import collections
 import concurrent.futures
@@ -92,13 +92,15 @@ def transaction(client, *commands):
 
 class FiveNodes(EndingTestCase):
     linearizable = False
+    options = ()
 
     @classmethod
     def setUpClass(cls):
         cls.workplace = Workplace("cross-shard")
         cls.workplace.keep = True  # in case the cluster doesn't form
         cls.root = cls.enterClassContext(cls.workplace)
-        cls.cluster = sharded_cluster(SERVER, cls.root, *PATIENT, "--io-threads", "2", linearizable=cls.linearizable)
+        cls.cluster = sharded_cluster(SERVER, cls.root, *PATIENT, "--io-threads", "2", *cls.options,
+                                      linearizable=cls.linearizable)
         cls.addClassCleanup(cls.cluster.stop)
         colocate(cls.cluster.nodes, "AUTO", "OFF")  # a rule would spare the keys their transactions
         time.sleep(3)  # a new coordinator gives stream entries sequence numbers of its own
@@ -152,6 +154,23 @@ class FiveNodes(EndingTestCase):
                 compare([("SELECT", db), (name, letter + number, *rest), ("SELECT", 0)],
                         unordered if letter in "HS" else comparable)
         self.assertGreater(self.total("transactions_completed"), transactions_above)
+
+
+class AllCoordinate(FiveNodes):
+    """This mode has no transactions, so it relies on what each command declares to change."""
+    options = ("--cluster-coordinators", "all")
+
+    def test_random_commands_do_what_they_do_on_one_server_or_are_refused(self):
+        single = self.enterContext(self.enterContext(Node(SERVER, self.root, "single")).client())
+        rng = random.Random(1)
+        refused = 0
+        for command in [*first_values(), *(random_command(rng) for _ in range(2000))]:
+            reply = comparable(rng.choice(self.clients).ask(*command))
+            if isinstance(reply, str) and reply.startswith("CROSSSLOT"):
+                refused += 1
+            else:
+                self.assertEqual(reply, comparable(single.ask(*command)), command)
+        self.assertIn(refused, range(100, 600))
 
 
 class MovingKeys(FiveNodes):

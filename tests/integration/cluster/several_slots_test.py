@@ -74,10 +74,26 @@ class AllCoordinate(EndingTestCase):
     def test_changes_of_two_slots_are_refused_and_change_nothing(self):
         client = self.clients[0]
         client.set("from", "value")
-        for command in ("RENAME from to", "MSETNX from 1 to 2", "LMOVE from to LEFT LEFT"):
+        for command in ("RENAME from to", "MSETNX from 1 to 2", "LMOVE from to LEFT LEFT",
+                        "XREADGROUP GROUP g c STREAMS from to > >"):
             with self.assertRaisesRegex(redis.ResponseError, "^CROSSSLOT|hash to the same slot"):
                 client.execute_command(*command.split())
         self.assertEqual(client.get("from"), "value")
+
+
+class Undecided(EndingTestCase):
+    def test_a_group_read_of_streams_on_all_coordinators_delivers_each_entry_once(self):
+        cluster = self.enterContext(three_nodes(SERVER, *PATIENT))
+        self.assertEqual(cluster.nodes[0].ring()["mode"], b"undecided")
+        clients = clients_of(cluster)
+        streams = {f"stream{number}": ">" for number in range(30)}
+        for stream in streams:
+            clients[0].xgroup_create(stream, "g", 0, mkstream=True)
+            clients[0].xadd(stream, {"f": "v"}, "1-0")
+        self.assertEqual(clients[1].xreadgroup("g", "c", streams), [[name, [("1-0", {"f": "v"})]] for name in streams])
+        for client in clients:
+            self.assertEqual(client.xreadgroup("g", "other", streams), [])
+            self.assertEqual([client.xpending(stream, "g")["pending"] for stream in streams], [1] * len(streams))
 
 
 class OneCoordinates(EndingTestCase):

@@ -70,7 +70,7 @@ CommandFacts facts_of(const RingTable& ring, const CommandSpec& spec, Args words
     for (const auto& [index, flags] : positions) {
         const std::string_view key = words[static_cast<size_t>(index)];
         command.keys.add_named(ring, key,
-                               {ring.slot_of(key), may_change_data(spec) && (flags & kKeyRO) == 0});
+                               {ring.slot_of(key), may_change_data(spec) && may_change_key(flags)});
     }
     command.may_touch_any_key = runs_script(spec);
     return command;
@@ -118,6 +118,7 @@ TEST(RouteChoice, LeaderlessKeys) {
                       {"SINTERSTORE a b", by_mode(written_slot, one_coordinator, transaction, written_slot)},
                       {"RENAME a b", kNeedsAll},
                       {"BLPOP a b 0", kNeedsAll},
+                      {"XREADGROUP GROUP g c STREAMS a b > >", kNeedsAll},
                       {"EVAL script 2 a b", kNeedsAll},
                       {"EXEC a b", kNeedsAll},
                   });
