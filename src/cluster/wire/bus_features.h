@@ -10,7 +10,7 @@ namespace torc {
 
 /// That of the first release. The handshake refuses an older peer.
 inline constexpr uint16_t kBusVersionMin = 5;
-inline constexpr uint16_t kBusVersionMax = 11;
+inline constexpr uint16_t kBusVersionMax = 12;
 
 namespace bus_since {
 enum : uint16_t {
@@ -71,6 +71,10 @@ enum : uint16_t {
     kStepOptions = 11,        // steps with options, reserved dots, shipped commands or parts of values
     kSearch = 11,             // definitions of search indexes, and the parts of queries
     kBulkRepair = 11,         // exchanges with sizes, streams and keys outside tables, or for a handoff
+    kFollowing = 12,          // a node says that it follows a Redis primary
+    kSharedSettings = 12,     // settings that CONFIG SET changes on all nodes
+    kMessageAcks = 12,        // numbered messages for subscribers, and their acknowledgements
+    kSmallRepairs = 12,       // repairs of large values by their differences
 };
 }  // namespace bus_since
 }  // namespace torc
