@@ -9,6 +9,8 @@ foreach(library libstdc++.so.6 libgcc_s.so.1)
     OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${CMAKE_CURRENT_BINARY_DIR}/${library} ${original}
     COMMAND_ERROR_IS_FATAL ANY)
+  # conda-forge's builds search a folder far above their own for libraries, which other users may be able to write.
+  file(RPATH_REMOVE FILE ${CMAKE_CURRENT_BINARY_DIR}/${library})
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${library} DESTINATION lib/torc)
 endforeach()
 # The loader can't expand $ORIGIN without /proc.

@@ -11,6 +11,7 @@ import unittest
 
 import redis
 
+from harness.library_paths import library_paths
 from harness.wait import wait_for
 
 BUILD = None
@@ -51,6 +52,7 @@ class Package(unittest.TestCase):
                                          stdout=subprocess.PIPE).stdout)
             self.check_notices((root / "usr/share/doc/torc/copyright").read_bytes())
             self.assertIn(b"\ncluster-enabled yes\n", (root / "usr/share/torc/cluster.conf").read_bytes())
+            self.assertEqual(library_paths(root / "usr"), {f"{place}/usr/lib/torc", "/usr/lib/torc"})
             (root / "data").mkdir()
             client = redis.Redis(unix_socket_path=f"{place}/socket")
             server = subprocess.Popen([root / "usr/bin/torc-server", root / "etc/torc/torc.conf", "--port", "0",

@@ -19,6 +19,7 @@ import redis
 import yaml
 from image_runner import Container, Image
 
+from harness.library_paths import library_paths
 from harness.network import Network, Place, run
 from harness.wait import wait_for
 
@@ -89,6 +90,7 @@ class Release(unittest.TestCase):
         run("cp", "--parents", *glibc, str(self.folder))
         run("tar", "-xf", str(self.file(".tar.gz")), "-C", str(self.folder))
         tree, = (path.name for path in self.folder.glob("torc-*"))
+        self.assertEqual(library_paths(self.folder / tree), {f"{self.folder}/{tree}/lib"})
         (self.folder / "proc").mkdir()
         shutil.chown(self.folder, 1234)
         enter = ["unshare", "--mount-proc", f"--root={self.folder}", "--setuid=1234", "--setgid=1234"]
