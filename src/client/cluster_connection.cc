@@ -44,7 +44,7 @@ bool is_transient_error(std::string_view error) {
 
 ServerAccess access_to(const ServerAddress& address, const Login& login, ServerSocket::Time timeout) {
     return {address.host_and_port,
-            [address](const std::string& node) { return connect_to({node, address.tls, address.tls_name}); },
+            [address](const std::string& node) { return connect_to({node, address.tls}); },
             [login] { return login; }, timeout};
 }
 

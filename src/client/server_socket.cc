@@ -45,17 +45,19 @@ void Alarm::wait(std::chrono::milliseconds timeout) {
         (void)!::read(fd_.get(), &rings, sizeof rings);
 }
 
+std::string ServerAddress::host() const {
+    const std::string host = host_and_port.substr(0, host_and_port.rfind(':'));
+    return host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
+}
+
 Result<ServerSocket> connect_to(const ServerAddress& address, ServerSocket::Time timeout,
                                 const Alarm* alarm) {
     const std::string& text = address.host_and_port;
     const size_t colon = text.rfind(':');
     if (colon == std::string::npos || colon == 0 || colon + 1 == text.size())
         return fail(ErrorKind::invalid, fmt::format("'{}' is not HOST:PORT", text));
-    std::string host = text.substr(0, colon);
-    if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-    auto socket =
-        ServerSocket::connect(host, text.substr(colon + 1),
-                              {address.tls, address.tls_name, std::min(timeout, kConnectTimeout), alarm});
+    auto socket = ServerSocket::connect(address.host(), text.substr(colon + 1),
+                                        {address.tls, std::min(timeout, kConnectTimeout), alarm});
     if (!socket) return fail(socket.error().kind, fmt::format("{}: {}", text, socket.error().message));
     socket->clear_alarm();
     return socket;
@@ -80,7 +82,7 @@ Result<ServerSocket> ServerSocket::connect(const std::string& host, const std::s
         const int on = 1;
         ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
         if (options.tls) {
-            socket.tls_ = std::make_unique<TlsChannel>(options.tls, options.tls_name);
+            socket.tls_ = std::make_unique<TlsChannel>(options.tls, host);
             if (const auto shaken = socket.shake_hands(); !shaken)
                 return fail(ErrorKind::refused, "the TLS handshake failed: " + shaken.error().message);
         }

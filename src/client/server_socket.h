@@ -38,7 +38,6 @@ class ServerSocket {
 
     struct ConnectOptions {
         std::shared_ptr<const TlsContext> tls;  // null for plain TCP
-        std::string tls_name;                   // for SNI; may be empty
         Time timeout;                           // for each address, and for each step of the TLS handshake
         const Alarm* alarm;                     // as for set_alarm(), or null
     };
@@ -97,7 +96,9 @@ class ServerSocket {
 struct ServerAddress {
     std::string host_and_port = "127.0.0.1:6379";     // an IPv6 host may be in brackets
     std::shared_ptr<const TlsContext> tls = nullptr;  // null for plain TCP
-    std::string tls_name = {};                        // for SNI; may be empty
+
+    /// Without brackets.
+    std::string host() const;
 };
 
 /// Connects with this timeout, or with ten seconds if that is less. The error names the address. The alarm,

@@ -1,6 +1,7 @@
 #include "tls/tls_channel.h"
 
 #include <arpa/inet.h>
+#include <fmt/ranges.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -49,6 +50,13 @@ bool is_address(const std::string& host) {
     return ::inet_pton(AF_INET, host.c_str(), bytes) == 1 || ::inet_pton(AF_INET6, host.c_str(), bytes) == 1;
 }
 
+bool is_for(X509* certificate, std::string name) {
+    if (is_address(name)) return X509_check_ip_asc(certificate, name.c_str(), 0) == 1;
+    if (name.ends_with('.')) name.pop_back();
+    return X509_check_host(certificate, name.c_str(), name.size(), X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
+                           nullptr) == 1;
+}
+
 /// An earlier error in this thread's queue would be taken for that of the next call. Clearing the queue costs
 /// as much as the rest of a short read.
 void forget_old_errors() {
@@ -91,7 +99,11 @@ TlsChannel::TlsChannel(std::shared_ptr<const TlsContext> context, const std::str
         return;
     }
     SSL_set_connect_state(ssl_);
-    if (!host.empty() && !is_address(host)) SSL_set_tlsext_host_name(ssl_, host.c_str());
+    const std::string& name = context_->server_name().empty() ? host : context_->server_name();
+    if (!name.empty() && !is_address(name)) SSL_set_tlsext_host_name(ssl_, name.c_str());
+    const TlsHostCheck check = context_->peer_names().host;
+    if (check == TlsHostCheck::all || (check == TlsHostCheck::dns_names && !is_address(host)))
+        checked_host_ = host;
 }
 
 TlsChannel::~TlsChannel() {
@@ -103,10 +115,31 @@ TlsChannel::State TlsChannel::shake_hands() {
     forget_old_errors();
     const int result = SSL_do_handshake(ssl_);
     if (result == 1)
-        state_ = State::open;
+        check_peer_name();
     else
         note_failure(result);
     return state_;
+}
+
+/// OpenSSL's own check takes one address at most, which must match as well as a DNS name, and it skips
+/// resumed sessions.
+void TlsChannel::check_peer_name() {
+    std::vector<std::string> wanted = context_->peer_names().names;
+    if (!checked_host_.empty() && !std::ranges::contains(wanted, checked_host_))
+        wanted.push_back(checked_host_);
+    X509* const certificate = SSL_get0_peer_certificate(ssl_);
+    const auto matches = [certificate](const std::string& name) {
+        return certificate != nullptr && is_for(certificate, name);
+    };
+    if (wanted.empty() || std::ranges::any_of(wanted, matches)) {
+        state_ = State::open;
+        return;
+    }
+    state_ = State::broken;
+    failure_ = fmt::format(
+        "the peer's certificate is not for '{}'. If it is the right peer, give a name that the "
+        "certificate has as tls-expected-peer-name",
+        fmt::join(wanted, "' or '"));
 }
 
 std::vector<std::string> TlsChannel::peer_names(NameField field) const {

@@ -32,7 +32,7 @@ class TlsChannel {
         broken,  // failure() says why
     };
 
-    /// A client sends `host` as the server name (SNI), unless it is empty or an IP address.
+    /// `host` is what a client has dialled, or empty. The context says whether the certificate must name it.
     explicit TlsChannel(std::shared_ptr<const TlsContext> context, const std::string& host = {});
     ~TlsChannel();
     TlsChannel(const TlsChannel&) = delete;
@@ -60,10 +60,12 @@ class TlsChannel {
     void say_goodbye();
 
   private:
+    void check_peer_name();
     void note_failure(int result);
 
     const std::shared_ptr<const TlsContext> context_;
     ssl_st* ssl_;
+    std::string checked_host_;  // may be empty
     State state_ = State::handshake;
     Buffer incoming_, outgoing_;
     std::string failure_;

@@ -5,6 +5,7 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
+#include <ranges>
 #include <sstream>
 #include <string_view>
 
@@ -119,11 +120,17 @@ Result<void> choose_trust(SSL_CTX* context, TlsContext::Side side, const TlsSett
 
 }  // namespace
 
+TlsPeerNames TlsPeerNames::parse(const std::string& expected, TlsPeerNames otherwise) {
+    std::istringstream words(expected);
+    auto names = std::views::istream<std::string>(words) | std::ranges::to<std::vector>();
+    return names.empty() ? std::move(otherwise) : TlsPeerNames{.names = std::move(names)};
+}
+
 Result<std::shared_ptr<const TlsContext>> TlsContext::make(Side side, const TlsSettings& settings) {
     ERR_clear_error();
     SSL_CTX* const made = SSL_CTX_new(side == Side::server ? TLS_server_method() : TLS_client_method());
     TORC_CHECK(made != nullptr);
-    std::shared_ptr<const TlsContext> context(new TlsContext(side, made));
+    std::shared_ptr<const TlsContext> context(new TlsContext(side, made, settings));
     SSL_CTX_set_options(made, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION);
     if (auto chosen = choose_protocols(made, settings.protocols); !chosen) return fail(chosen.error());
     if (auto chosen = choose_ciphers(made, settings); !chosen) return fail(chosen.error());

@@ -12,23 +12,13 @@ namespace torc {
 namespace {
 
 /// These directives shape a context. The others only say where TLS is used.
-constexpr const char* kDirectives[] = {"tls-cert-file",
-                                       "tls-key-file",
-                                       "tls-key-file-pass",
-                                       "tls-client-cert-file",
-                                       "tls-client-key-file",
-                                       "tls-client-key-file-pass",
-                                       "tls-dh-params-file",
-                                       "tls-ca-cert-file",
-                                       "tls-ca-cert-dir",
-                                       "tls-auth-clients",
-                                       "tls-protocols",
-                                       "tls-ciphers",
-                                       "tls-ciphersuites",
-                                       "tls-prefer-server-ciphers",
-                                       "tls-session-caching",
-                                       "tls-session-cache-size",
-                                       "tls-session-cache-timeout"};
+constexpr const char* kDirectives[] = {
+    "tls-cert-file",        "tls-key-file",           "tls-key-file-pass",
+    "tls-client-cert-file", "tls-client-key-file",    "tls-client-key-file-pass",
+    "tls-dh-params-file",   "tls-ca-cert-file",       "tls-ca-cert-dir",
+    "tls-auth-clients",     "tls-expected-peer-name", "tls-protocols",
+    "tls-ciphers",          "tls-ciphersuites",       "tls-prefer-server-ciphers",
+    "tls-session-caching",  "tls-session-cache-size", "tls-session-cache-timeout"};
 
 TlsPeerCheck check_of_clients(const Config& config) {
     const std::string wanted = config.text("tls-auth-clients");
@@ -59,6 +49,9 @@ TlsSettings settings_for_accepting(const Config& config) {
 TlsSettings settings_for_connecting(const Config& config) {
     TlsSettings settings = settings_for_accepting(config);
     settings.peer_check = TlsPeerCheck::always;
+    // Sentinel and the bus give addresses, which certificates rarely have.
+    settings.peer_names =
+        TlsPeerNames::parse(config.text("tls-expected-peer-name"), {.host = TlsHostCheck::dns_names});
     if (const std::string own = file_to_read(config, "tls-client-cert-file"); !own.empty()) {
         settings.certificate = own;
         settings.key = file_to_read(config, "tls-client-key-file");

@@ -107,6 +107,7 @@ Result<std::shared_ptr<const TlsSetup>> TlsSetup::load(const NodeTlsSettings& se
     setup->versions = file_versions(settings);
     TlsSettings for_peers = settings.accepting;
     for_peers.peer_check = TlsPeerCheck::always;
+    for_peers.peer_names = settings.connecting.peer_names;
     const auto accepting = TlsContext::make(TlsContext::Side::server, settings.accepting);
     if (!accepting) return fail(accepting.error());
     const auto accepting_peers = TlsContext::make(TlsContext::Side::server, for_peers);

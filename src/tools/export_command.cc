@@ -198,7 +198,7 @@ Result<void> fetch_from_server(const ExportOptions& options, RdbDraft& draft) {
     if (*is_cluster) {
         RdbWriter out(draft.sink());
         const auto connect = [&server](const std::string& node) -> Result<ServerSocket> {
-            auto made = connect_as(server.user, {node, server.address.tls, server.address.tls_name});
+            auto made = connect_as(server.user, {node, server.address.tls});
             if (!made) return fail(made.error());
             return std::move(made->socket());
         };

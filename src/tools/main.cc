@@ -63,7 +63,8 @@ diagnoses, backs up and restores running servers, and sizes, scales and verifies
                            run locks, counters, queues and transactions through these nodes while you cause failures,
                            and check that the replies are linearizable. --clients is per node
   Commands that connect to a server take redis-cli's TLS options: --tls [--cacert FILE] [--cacertdir DIR] [--cert FILE]
-                           [--key FILE] [--sni NAME] [--insecure] [--tls-ciphers LIST] [--tls-ciphersuites LIST]
+                           [--key FILE] [--sni NAME] [--tls-expected-peer-name NAMES] [--no-verify-hostname]
+                           [--insecure] [--tls-ciphers LIST] [--tls-ciphersuites LIST]
   torc --help              print this text
   torc --version           print the version
 

@@ -24,9 +24,9 @@ class ServerOptions {
     Result<ServerAddress> address(std::string host_and_port, bool has_tls) const;
 
   private:
-    bool has_tls_ = false, is_insecure_ = false;
+    bool has_tls_ = false, is_insecure_ = false, accepts_any_name_ = false;
     std::string first_;  // the first option that needs --tls
-    std::string name_;
+    std::string expected_names_;
     TlsSettings settings_;
 };
 

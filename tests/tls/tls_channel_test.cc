@@ -20,9 +20,9 @@ class TlsChannelTest : public testing::Test {
         EXPECT_TRUE(made) << made.error().message;
         return std::move(*made);
     }
-    void connect(const TlsSettings& server, const TlsSettings& client) {
+    void connect(const TlsSettings& server, const TlsSettings& client, const std::string& host = "server") {
         server_ = std::make_unique<TlsChannel>(context(TlsContext::Side::server, server));
-        client_ = std::make_unique<TlsChannel>(context(TlsContext::Side::client, client), "server");
+        client_ = std::make_unique<TlsChannel>(context(TlsContext::Side::client, client), host);
     }
     /// At most `piece` bytes at a time.
     static void carry(TlsChannel& from, TlsChannel& to, size_t piece = SIZE_MAX) {
@@ -66,6 +66,32 @@ TEST_F(TlsChannelTest, CarriesBytesBothWays) {
     server_->seal("PONG");
     carry(*server_, *client_);
     EXPECT_EQ(opened(*client_), "PONG");
+}
+
+TEST_F(TlsChannelTest, AClientAcceptsOnlyTheNamesThatItExpects) {
+    struct Case {
+        const char* host;
+        TlsPeerNames expected;
+        State state;
+    };
+    using enum TlsHostCheck;
+    for (const Case& one : {Case{"server", {.host = all}, State::open},
+                            {"SERVER.", {.host = all}, State::open},
+                            {"other", {.host = all}, State::broken},
+                            {"127.0.0.1", {.host = all}, State::broken},
+                            {"127.0.0.1", {{"server"}, all}, State::open},
+                            {"other", {.host = dns_names}, State::broken},
+                            {"::1", {.host = dns_names}, State::open},
+                            {"other", {}, State::open},
+                            {"other", TlsPeerNames::parse(" first  server", {.host = all}), State::open},
+                            {"server", TlsPeerNames::parse("first second", {.host = all}), State::broken},
+                            {"other", TlsPeerNames::parse(" ", {.host = all}), State::broken}}) {
+        TlsSettings client = files_.settings("client");
+        client.peer_names = one.expected;
+        connect(files_.settings("server"), client, one.host);
+        shake_hands();
+        EXPECT_EQ(client_->state(), one.state) << one.host << ": " << client_->failure();
+    }
 }
 
 TEST_F(TlsChannelTest, TakesBytesInAnyPieces) {

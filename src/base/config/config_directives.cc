@@ -132,6 +132,7 @@ constexpr Directive kDirectives[] = {
     text("tls-protocols", ""),
     text("tls-ciphers", ""),
     text("tls-ciphersuites", ""),
+    text("tls-expected-peer-name", ""),
     yes_no("tls-prefer-server-ciphers", "no"),
     yes_no("tls-session-caching", "yes"),
     integer("tls-session-cache-size", "20480", 0, kMaxInt),

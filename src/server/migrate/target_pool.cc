@@ -62,8 +62,8 @@ std::expected<TargetConnection, std::string> TargetPool::connect(const MigrateRe
     // Redis notices a connection that is refused when it writes.
     const std::string no_connection = link_error({.replies = {}, .failure = Failure::writing});
     if (request.port == 0 || request.host.contains('\0')) return std::unexpected(no_connection);
-    auto socket = ServerSocket::connect(request.host, std::to_string(request.port),
-                                        {tls_(), request.host, timeout, &stop_});
+    auto socket =
+        ServerSocket::connect(request.host, std::to_string(request.port), {tls_(), timeout, &stop_});
     if (!socket) return std::unexpected(no_connection);
     TargetConnection link{CommandPipe(std::move(*socket), kMaxTargetReplyBytes), request.host, request.port,
                           request.login};

@@ -143,7 +143,7 @@ LiveImport::Options ClusterFollower::import_options() {
     const auto connect_source = [this](const std::string& node) -> Result<ServerSocket> {
         alarm_.wait(std::chrono::milliseconds(0));  // it may still ring for the change that led here
         if (is_outdated_.load()) return fail(ErrorKind::io, "replication was stopped or reconfigured");
-        return connect_to({node, tls_(), primary_.host}, ServerSocket::kNoTimeout, &alarm_);
+        return connect_to({node, tls_()}, ServerSocket::kNoTimeout, &alarm_);
     };
     const auto login = [&config] { return Login{config.text("masteruser"), config.text("masterauth")}; };
     const auto connect_node = [this, source](const std::string&) {

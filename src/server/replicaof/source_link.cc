@@ -77,7 +77,7 @@ Result<void> SourceLink::connect() {
     place_.alarm.wait(std::chrono::milliseconds(0));
     if (!is_wanted()) return {};
     auto made = ServerSocket::connect(primary_.host, std::to_string(primary_.port),
-                                      {place_.tls, primary_.host, timeout, &place_.alarm});
+                                      {place_.tls, timeout, &place_.alarm});
     if (!is_wanted()) return {};
     if (!made) return fail(made.error());
     made->set_timeout(kPrimaryWriteTimeout);

@@ -63,7 +63,7 @@ Result<NodeLink*> NodeGroup::any_link() {
 
     std::vector<ServerAddress> candidates = context_.seeds;
     for (const auto& [node, address] : addresses_)
-        candidates.push_back({address, context_.seeds.front().tls, context_.seeds.front().tls_name});
+        candidates.push_back({address, context_.seeds.front().tls});
     std::vector<Error> errors;
     for (const ServerAddress& address : candidates) {
         auto link = add_link(address, 0);
@@ -96,7 +96,7 @@ void NodeGroup::keep_former_members(const std::vector<NodeDescription::Member>& 
     for (const NodeDescription::Member& node : nodes) {
         if (addresses_.contains(node.id) || links_.contains(node.id) || context_.is_stopped()) continue;
         // A drained node may be gone. That matters only if it leaves a gap, which the catalog then shows.
-        const auto link = add_link({node.address, seed.tls, seed.tls_name}, node.id);
+        const auto link = add_link({node.address, seed.tls}, node.id);
         if (link && (*link)->description().retention_seconds == 0) (void)links_.extract(node.id);
     }
 }
@@ -107,7 +107,7 @@ bool NodeGroup::add_members(const NodeDescription& description) {
         addresses_[member.id] = member.address;
         if (links_.contains(member.id) || missing_.contains(member.id) || context_.is_stopped()) continue;
         const ServerAddress& seed = context_.seeds.front();
-        const auto link = add_link({member.address, seed.tls, seed.tls_name}, member.id);
+        const auto link = add_link({member.address, seed.tls}, member.id);
         if (!link) leave_out(member.id, link.error());
         has_added |= link.has_value();
     }

@@ -12,6 +12,7 @@ import unittest
 import redis
 
 from harness.certificates import Authority
+from harness.client import ErrorReply
 from harness.cluster import PATIENT, Cluster
 from harness.node import Node, Workplace
 from harness.ports import free_port
@@ -26,9 +27,9 @@ class TlsCluster(unittest.TestCase):
         self.root = self.enterContext(Workplace("tls"))
         self.authority = Authority(pathlib.Path(self.root))
 
-    def options(self, name, authority=None):
+    def options(self, name, authority=None, **names):
         authority = authority or self.authority
-        certificate, key = authority.sign(name)
+        certificate, key = authority.sign(name, **names)
         return ["--tls-cluster", "yes", "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-ca-cert-file",
                 self.authority.certificate, *PATIENT]
 
@@ -55,6 +56,20 @@ class TlsCluster(unittest.TestCase):
         self.authority.sign("node")
         victim.start().wait_ready()
         cluster.wait_settled()
+
+    def test_a_node_needs_the_expected_name(self):
+        cluster = self.form(1)
+        with cluster.nodes[0].client() as client:
+            with self.assertRaisesRegex(ErrorReply, "would refuse each other"):
+                client.call("CONFIG", "SET", "tls-expected-peer-name", "elsewhere")
+            client.call("CONFIG", "SET", "tls-expected-peer-name", "localhost")
+        seeds = ["--cluster-enabled", "yes", "--cluster-seeds", cluster.nodes[0].bus]
+        stranger = Node(TORC_SERVER, self.root, "billing", [*seeds, *self.options("billing", hosts=[])]).start()
+        self.addCleanup(stranger.kill)
+        wait_for("the refusal", lambda: "certificate is not for 'localhost'" in cluster.nodes[0].log_end(50))
+        self.assertEqual(len(cluster.nodes[0].members()), 1)
+        self.addCleanup(Node(TORC_SERVER, self.root, "second", [*seeds, *self.options("second")]).start().kill)
+        wait_for("the second node", lambda: len(cluster.nodes[0].members()) == 2)
 
     def test_strangers_stay_outside(self):
         cluster = self.form(1)

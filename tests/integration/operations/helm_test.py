@@ -449,7 +449,7 @@ class Chart(unittest.TestCase):
     @on_site(ipv6=True)
     def test_all_services_with_tls_on_ipv6(self, site):
         authority = Authority(site.root)
-        certificate, key = authority.sign("torc")
+        certificate, key = authority.sign("torc", hosts=["DNS:torc", "DNS:*.torc-nodes.default.svc"])
         site.kubectl("create", "secret", "generic", "own", f"--from-file=ca.crt={authority.certificate}",
                      f"--from-file=tls.crt={certificate}", f"--from-file=tls.key={key}",
                      *(f"--from-literal={name}={name} \"'\\ $HOME `x`"

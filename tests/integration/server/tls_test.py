@@ -12,6 +12,7 @@ import sys
 import threading
 import time
 import unittest
+import unittest.mock
 
 import redis
 
@@ -371,9 +372,42 @@ class Tls(RedisPyCase):
             self.assertIn(why, said)
         self.assertNotEqual(self.torc("import", file, "--to", at, "--tls", *own[:2])[0], 0)  # shows no certificate
 
+    def test_torc_sends_no_password_to_a_server_with_another_name(self):
+        self.server_files = self.authority.sign("other", hosts=["DNS:cache.example.com"])
+        plain = self.start("--tls-auth-clients", "no")
+        file, tls = str(self.root / "copy.rdb"), ("--tls", "--cacert", self.authority.certificate)
+        with unittest.mock.patch.dict(os.environ, REDISCLI_AUTH="secret"):
+            for host in ("127.0.0.1", "localhost"):
+                at = f"{host}:{self.tls_port}"
+                for words in (("export", file, "--from", at), ("doctor", at), ("verify", at),
+                              ("backup", str(self.root / "backup"), "--from", at)):
+                    code, said = self.torc(*words, *tls)
+                    self.assertNotEqual(code, 0, words)
+                    self.assertIn(f"certificate is not for '{host}'", said)
+        self.assertNotIn("cmdstat_auth", plain.info("commandstats"))
+        for options, works in ((("--sni", "cache.example.com"), True), (("--sni", "example.com"), False),
+                               (("--sni", "proxy", "--tls-expected-peer-name", "a cache.example.com"), True),
+                               (("--tls-expected-peer-name", ".example.com"), True),
+                               (("--tls-expected-peer-name", " "), False), (("--no-verify-hostname",), True)):
+            code, said = self.torc("export", file, "--from", at, *tls, *options)
+            self.assertEqual(code == 0, works, (options, said))
+
+    def test_follows_only_a_primary_with_the_right_name(self):
+        source, tls_port = self.start_redis()
+        source.set("greeting", "hello")
+        follower = self.start("--tls-replication", "yes")
+        follower.execute_command("REPLICAOF", "localhost", tls_port)
+        wait_for("the refusal", lambda: "certificate is not for 'localhost'" in self.node.log_text())
+        follower.config_set("tls-expected-peer-name", "primary")
+        follower.execute_command("REPLICAOF", "127.0.0.1", tls_port)
+        wait_for("the refusal", lambda: "certificate is not for 'primary'" in self.node.log_text())
+        self.assertEqual(source.info("stats")["sync_full"], 0)
+        follower.config_set("tls-expected-peer-name", "primary redis")
+        wait_for("the key", lambda: follower.get("greeting"), ignoring=redis.exceptions.RedisError)
+
     def start_redis(self):
         tls = free_port()
-        certificate, key = self.authority.sign("redis")
+        certificate, key = self.authority.sign("redis", hosts=[])
         client = self.serve(REDIS_SERVER, "redis", "--tls-port", tls, "--tls-cert-file", certificate, "--tls-key-file",
                             key, "--tls-ca-cert-file", self.authority.certificate, "--tls-replication", "yes",
                             "--save", "", "--repl-diskless-sync-delay", "0")

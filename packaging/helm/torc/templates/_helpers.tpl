@@ -41,9 +41,11 @@ bus: 16379
 {{- end }}
 {{- end }}
 
-{{/* Continues a list of arguments for torc or redis-cli. */}}
+{{/* Continues a list of arguments for torc or redis-cli. All pods share a certificate, so one pod's name serves for all. */}}
 {{- define "torc.tlsOptions" -}}
-{{ if .Values.tls.secret }}, --tls, --cacert, /tls/ca.crt, --cert, /tls/tls.crt, --key, /tls/tls.key{{ end }}
+{{- $name := include "torc.name" . }}
+{{- if .Values.tls.secret }}, --tls, --cacert, /tls/ca.crt, --cert, /tls/tls.crt, --key, /tls/tls.key, --sni,
+{{- printf " %s-0.%s-nodes.%s.svc" $name $name .Release.Namespace }}{{ end }}
 {{- end }}
 
 {{- define "torc.tlsVolume" -}}
