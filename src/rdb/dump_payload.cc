@@ -20,6 +20,7 @@ constexpr uint16_t kWrittenVersion = 10;
 constexpr uint16_t kVersionOfFieldExpiry = 12;
 /// redis-server fills a list's listpacks up to here (list-max-listpack-size -2).
 constexpr size_t kNodeBytes = 8192;
+static_assert(kNodeBytes < kShortestWithTwoBackLengths);
 
 void append_footer(std::string& out, uint16_t version = kWrittenVersion) {
     append_le(out, version);
@@ -28,6 +29,11 @@ void append_footer(std::string& out, uint16_t version = kWrittenVersion) {
 
 void append_type(std::string& out, PayloadType type) {
     out.push_back(static_cast<char>(type));
+}
+
+/// No listpack with an element that has two back lengths is readable by all servers.
+bool goes_as_listpack(const CollectionView& collection) {
+    return collection.compact && std::ranges::none_of(collection.elements, has_two_back_lengths);
 }
 
 template <class Elements>
@@ -94,7 +100,7 @@ void append_set(std::string& out, const CollectionView& set, bool compress) {
 }
 
 void append_sorted_set(std::string& out, const CollectionView& zset, bool compress) {
-    if (zset.compact) {
+    if (goes_as_listpack(zset)) {
         ListpackWriter writer;
         char score[kMaxDoubleChars];
         for (size_t i = 0; i < zset.elements.size(); ++i) {
@@ -128,7 +134,7 @@ void append_expiring_hash(std::string& out, const CollectionView& hash, bool com
 }
 
 void append_hash(std::string& out, const CollectionView& hash, bool compress) {
-    if (hash.compact) {
+    if (goes_as_listpack(hash)) {
         append_type(out, PayloadType::hash_listpack);
         return append_string(out, listpack_of(hash.elements), compress);
     }

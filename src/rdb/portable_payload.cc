@@ -4,6 +4,7 @@
 
 #include "base/bytes/coding.h"
 #include "base/hashing/crc64.h"
+#include "rdb/back_lengths.h"
 #include "rdb/dump_payload.h"
 #include "rdb/module_data.h"
 #include "rdb/payload_codec.h"
@@ -44,7 +45,7 @@ std::string converted(std::string payload, RdbDialect dialect) {
 std::string portable_payload(std::string value, RdbDialect dialect) {
     if (is_to_convert(value, dialect)) return converted(std::move(value), dialect);
     append_payload_footer(value);
-    return value;
+    return with_back_lengths(value, BackLengths::usual).value_or(std::move(value));
 }
 
 std::string portable_payload(std::string_view payload) {

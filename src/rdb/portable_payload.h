@@ -1,6 +1,6 @@
 // Turns a value that any Redis or Valkey wrote into a DUMP payload that older servers take too: the footer
 // gets an old version number, Valkey's hash with expiring fields becomes that of Redis 7.4, and the encodings
-// of Redis 8.10 and later become those of Redis 7.0.
+// of Redis 8.10 and later, and shorter back lengths, become those of Redis 7.0.
 #pragma once
 
 #include <string>

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/random/secure_random.h"
+#include "rdb/back_lengths.h"
 #include "rdb/value_pieces.h"
 
 namespace torc {
@@ -81,7 +82,8 @@ std::vector<KeyMover::Key> KeyMover::run_round(std::vector<Key> keys) {
         else
             add_step({"TAKE", key.name, token_, key.digest, timeout_});
     }
-    const std::vector<ReplyTree> replies = run_steps();
+    std::vector<ReplyTree> replies = run_steps();
+    for (ReplyTree& taken : replies) fit_to_target(taken);
     std::vector<Key> sent, again;
     for (size_t i = 0; i < replies.size(); ++i) {
         const ReplyTree& taken = replies[i];
@@ -108,6 +110,15 @@ std::vector<KeyMover::Key> KeyMover::run_round(std::vector<Key> keys) {
         waited_for_leases_ += kLeasePoll;
     }
     return again;
+}
+
+void KeyMover::fit_to_target(ReplyTree& taken) {
+    if (taken.items.size() != 3) return;
+    auto shorter = with_back_lengths(taken.items[2].text, BackLengths::shorter);
+    if (!shorter || !has_target()) return;
+    const auto info = ask_target({PieceWriter::Words{"INFO", "server"}});
+    if (info && back_lengths_read_by(info->front().text) == BackLengths::shorter)
+        taken.items[2].text = std::move(*shorter);
 }
 
 bool KeyMover::begin_transfer(Key& key) {
@@ -160,9 +171,10 @@ void KeyMover::finish_transfers(std::vector<Key>& sent, std::vector<Key>& again)
 
 bool KeyMover::try_transfer_whole(Key& key) {
     add_step({"TAKE", key.name, token_, "", timeout_, "WHOLE"});
-    const auto answers = source_.commands.exchange(key_mover_cc::kLongestStep);
+    auto answers = source_.commands.exchange(key_mover_cc::kLongestStep);
     if (answers.replies.empty() || answers.replies.front().items.size() != 3) return false;
-    const ReplyTree& taken = answers.replies.front();
+    ReplyTree& taken = answers.replies.front();
+    fit_to_target(taken);
     if (taken.items[2].text.size() > key_mover_cc::kDefaultMaxBulkBytes) return false;
     const auto restored = ask_target({restore_command(key, taken)});
     if (!restored || restored->front().kind != '+') return false;

@@ -53,6 +53,8 @@ class KeyMover {
     /// Adds the command for a reply of TAKE that has a value or is GONE. Returns false if it can't be sent.
     bool add_transfer(Key& key, const ReplyTree& taken);
     void finish_transfers(std::vector<Key>& sent, std::vector<Key>& again);
+    /// Adapts the payload in a reply of TAKE. No command may be on its way to the target.
+    void fit_to_target(ReplyTree& taken);
     /// Counts a transfer of the key. Returns false if there is no target, or the key has had too many.
     bool begin_transfer(Key& key);
     /// Sends a value for which TAKE gave no payload. Returns true if the key needs another round.

@@ -1,5 +1,7 @@
 #include "types/list/listpack.h"
 
+#include <algorithm>
+#include <bit>
 #include <limits>
 #include <utility>
 
@@ -12,15 +14,14 @@ namespace {
 constexpr unsigned char kEnd = 0xff;
 constexpr size_t kMaxCounted = 0xffff;
 
-size_t backward_length_bytes(size_t length) {
+size_t backward_length_bytes(size_t length, BackLengths width = BackLengths::usual) {
     if (length <= 127) return 1;
-    if (length < 16383) return 2;
-    if (length < 2097151) return 3;
-    return length < 268435455 ? 4 : 5;
+    const size_t counted = width == BackLengths::usual ? length + 1 : length;
+    return std::min<size_t>((std::bit_width(counted) + 6) / 7, 5);
 }
 
-void append_backward_length(std::string& to, size_t length) {
-    for (size_t left = backward_length_bytes(length), first = left; left-- > 0;) {
+void append_backward_length(std::string& to, size_t length, BackLengths width) {
+    for (size_t left = backward_length_bytes(length, width), first = left; left-- > 0;) {
         const auto bits = static_cast<unsigned char>(length >> (7 * left) & 127);
         to.push_back(static_cast<char>(left + 1 == first ? bits : bits | 128));
     }
@@ -83,6 +84,11 @@ int64_t little(std::string_view bytes) {
 
 }  // namespace
 
+bool has_two_back_lengths(std::string_view element) {
+    const size_t size = string_head_bytes(element.size()) + element.size();
+    return backward_length_bytes(size) != backward_length_bytes(size, BackLengths::shorter);
+}
+
 size_t listpack_entry_bytes(std::string_view element) {
     const auto number = parse_integer(element);
     const size_t size = number ? number_bytes(*number) : string_head_bytes(element.size()) + element.size();
@@ -99,7 +105,7 @@ void ListpackWriter::add(std::string_view element) {
         append_number(bytes_, *number);
     else
         append_text_entry(bytes_, element);
-    append_backward_length(bytes_, bytes_.size() - before);
+    append_backward_length(bytes_, bytes_.size() - before, width_);
     ++count_;
 }
 
@@ -135,6 +141,14 @@ std::string_view ListpackReader::take(size_t count) {
     return piece;
 }
 
+bool ListpackReader::take_back_length(size_t length) {
+    // Only the usual width can begin with a zero, and where it doesn't, both are the same.
+    std::string expected;
+    append_backward_length(expected, length,
+                           left_.starts_with('\0') ? BackLengths::usual : BackLengths::shorter);
+    return take(expected.size()) == expected;
+}
+
 std::optional<std::string_view> ListpackReader::next() {
     if (left_.empty()) return std::nullopt;
     const size_t before = left_.size();
@@ -163,8 +177,7 @@ std::optional<std::string_view> ListpackReader::next() {
     } else {
         return fail();
     }
-    if (!failed_) take(backward_length_bytes(before - left_.size()));
-    if (failed_) return fail();
+    if (failed_ || !take_back_length(before - left_.size())) return fail();
     if (!number) return element;
     return std::string_view(number_, format_integer(number_, *number));
 }

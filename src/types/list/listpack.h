@@ -7,6 +7,10 @@
 // says which:
 //   0xxxxxxx 7-bit number     10LLLLLL string     110xxxxx +1: 13-bit number     1110LLLL +1: string
 //   f0 +4: string     f1, f2, f3, f4: number of 2, 3, 4, 8 bytes
+//
+// A back length has 7 bits in each byte, the highest first. If it is 2^14 - 1, 2^21 - 1 or 2^28 - 1, most
+// servers write a zero before it. Redis 8.8.0 to 8.8.4 and 8.10.0 to 8.10.3 and Valkey 9.1.0 to 9.1.2 don't.
+// Many releases read only the width that they write, yet pass the other on, so one listpack may have both.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +23,12 @@ namespace torc {
 
 inline constexpr size_t kListpackFrame = 7;  // bytes of an empty one
 
+enum class BackLengths : uint8_t { usual, shorter };
+
+inline constexpr size_t kShortestWithTwoBackLengths = 16378;
+/// True if servers disagree on the width of this element's back length.
+bool has_two_back_lengths(std::string_view element);
+
 /// Returns an element's size in a listpack.
 size_t listpack_entry_bytes(std::string_view element);
 size_t listpack_entry_bytes(int64_t number);
@@ -26,7 +36,7 @@ size_t listpack_entry_bytes(int64_t number);
 /// Puts a listpack together.
 class ListpackWriter {
   public:
-    ListpackWriter() : bytes_(6, '\0') {}
+    explicit ListpackWriter(BackLengths width = BackLengths::usual) : bytes_(6, '\0'), width_(width) {}
     void add(std::string_view element);
     /// Returns the listpack, which must be below 4 GB.
     std::string finish();
@@ -34,9 +44,11 @@ class ListpackWriter {
   private:
     std::string bytes_;
     size_t count_ = 0;
+    BackLengths width_;
 };
 
-/// Parses an untrusted listpack. Malformed bytes end the walk with failed().
+/// Parses an untrusted listpack, with back lengths of either width. Malformed bytes end the walk with
+/// failed().
 class ListpackReader {
   public:
     explicit ListpackReader(std::string_view bytes);
@@ -47,6 +59,8 @@ class ListpackReader {
   private:
     std::optional<std::string_view> fail();
     std::string_view take(size_t count);
+    /// Returns false unless the next bytes are this back length.
+    bool take_back_length(size_t length);
 
     std::string_view left_;
     bool failed_ = false;

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes/coding.h"
+
 namespace torc {
 namespace {
 
@@ -58,6 +60,45 @@ TEST(Listpack, GivesBackWhatWasAdded) {
     const std::string bytes = writer.finish();
     EXPECT_EQ(bytes.size(), expected);
     EXPECT_EQ(read_all(bytes), kAll);
+}
+
+/// A listpack of long strings, each followed by the given back length and by the number 300.
+std::string with_raw_back_lengths(size_t size, std::initializer_list<std::string_view> back_lengths) {
+    std::string bytes(6, '\0');
+    for (const std::string_view back_length : back_lengths) {
+        bytes += '\xf0';
+        append_le(bytes, static_cast<uint32_t>(size));
+        bytes.append(size, 'x').append(back_length).append("\xc1\x2c\x02");
+    }
+    bytes += '\xff';
+    store_le(bytes.data(), static_cast<uint32_t>(bytes.size()));
+    store_le(bytes.data() + 4, static_cast<uint16_t>(2 * back_lengths.size()));
+    return bytes;
+}
+
+TEST(Listpack, BackLengthsOfBothWidthsMayMix) {
+    for (const auto& [size, shorter] :
+         {std::pair<size_t, std::string>(16378, "\x7f\xff"), {2097146, "\x7f\xff\xff"}}) {
+        const std::string usual = '\0' + std::string(shorter.size(), '\xff'), text(size, 'x');
+        const std::vector<std::string> expected = {text, "300", text, "300", text, "300"};
+        EXPECT_TRUE(read_all(with_raw_back_lengths(size, {shorter, usual, shorter})) == expected);
+        for (const BackLengths width : {BackLengths::usual, BackLengths::shorter}) {
+            ListpackWriter writer(width);
+            writer.add(text);
+            writer.add("300");
+            EXPECT_TRUE(writer.finish() ==
+                        with_raw_back_lengths(size, {width == BackLengths::usual ? usual : shorter}));
+        }
+    }
+}
+
+TEST(Listpack, AWrongBackLengthFails) {
+    using namespace std::string_view_literals;
+    for (const std::string_view wrong : {"\x7f\xfe"sv, "\x7f"sv, "\x00\xff\xfe"sv, "\x01\xff\xff"sv}) {
+        bool failed = false;
+        EXPECT_EQ(read_all(with_raw_back_lengths(16378, {wrong}), &failed).size(), 0U);
+        EXPECT_TRUE(failed);
+    }
 }
 
 TEST(Listpack, AShortenedOneFailsWithoutReadingBeyondIt) {
