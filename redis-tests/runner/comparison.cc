@@ -80,9 +80,14 @@ void drop_pairs(Reply& reply, const std::vector<std::string>& keys) {
     reply.items = std::move(kept);
 }
 
+bool is_fraction(const Reply& reply) {
+    return reply.type == '$' && reply.text.contains('.') &&
+           reply.text.find_first_not_of("0123456789.e+-") == std::string::npos;
+}
+
 bool close_enough(const Reply& a, const Reply& b, double tolerance) {
     if (a.type != b.type || a.null != b.null || a.items.size() != b.items.size()) return false;
-    if (a.type == ':' || a.type == ',') {
+    if (a.type == ':' || a.type == ',' || (is_fraction(a) && is_fraction(b))) {
         if (a.text == b.text) return true;
         const double x = std::strtod(a.text.c_str(), nullptr), y = std::strtod(b.text.c_str(), nullptr);
         // The special answers of TTL (-1, -2) are never near a time.

@@ -12,7 +12,7 @@
 //   digits          runs of digits in texts are equal to each other (times, ids, addresses)
 //   names           of "name:value" lines or "name=value" words only the names
 //   only:a+b        of "name:value" lines only those whose name is a or b
-//   number~N        integers and doubles may differ by up to N
+//   number~N        integers, doubles and strings that are decimal fractions may differ by up to N
 //   without:a+b     pairs whose key is a or b are left out, at every level, of maps and of flat arrays
 //   lagging         the reply describes one node's copy: with --peers, ask again until it is the same
 //   proto2, proto3  play this line only in that protocol

@@ -158,7 +158,6 @@ constexpr std::string_view kForms[] = {
     "PFCOUNT h h",
     "PFMERGE h h",
     "GEOADD places d d m d d m",
-    "GEOPOS places m m",
     "GEODIST places m m",
     "GEOSEARCH places FROMLONLAT d d BYRADIUS e km",
     "GEOSEARCH places FROMMEMBER m BYBOX e e km ASC WITHDIST WITHHASH",
@@ -169,7 +168,8 @@ constexpr std::string_view kPlainForms[] = {"[unordered] KEYS *",     "[unordere
                                             "% scan COUNT 3",         "HGETALL E",
                                             "[unordered] HKEYS E",    "[unordered] SMEMBERS E",
                                             "[unordered] SINTER E E", "[unordered] SUNION E E",
-                                            "[unordered] SDIFF E E",  "[sorted] HSCAN E 0"};
+                                            "[unordered] SDIFF E E",  "[sorted] HSCAN E 0",
+                                            "[number~1e-15] GEOPOS places m m"};
 constexpr std::string_view kTimeForms[] = {"[number~3] TTL K", "[number~3000] PTTL K",
                                            "[number~3] EXPIRETIME K", "[number~3000] PEXPIRETIME K"};
 
@@ -385,8 +385,8 @@ std::vector<std::string> Generator::filled(std::string_view form) {
 
 /// A wrong arity, mostly.
 void Generator::spoil(std::vector<std::string>& words) {
-    // ZRANK and ZREVRANK take one more word since Redis 7.2.
-    const bool only_shorter = words[0].ends_with("RANK");
+    // ZRANK and ZREVRANK take one more word since Redis 7.2, and MOVE since Valkey 9.2.
+    const bool only_shorter = words[0].ends_with("RANK") || words[0] == "MOVE";
     switch (only_shorter ? 0 : below(3)) {
         case 0:
             if (words.size() > 1) words.pop_back();

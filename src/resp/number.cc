@@ -7,6 +7,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "resp/grisu.h"
+
 namespace torc {
 namespace {
 
@@ -35,7 +37,7 @@ size_t copy(char* to, std::string_view text) {
 }
 
 // Integers up to here are printed with all their digits.
-constexpr double kExactInteger = 4503599627370496.0;  // 2^52
+constexpr double kLargestPlainInteger = 0x1p62;
 
 }  // namespace
 
@@ -51,27 +53,15 @@ size_t format_double(char* to, double value) {
     if (std::isnan(value)) return copy(to, "nan");
     if (std::isinf(value)) return copy(to, value < 0 ? "-inf" : "inf");
     if (value == 0) return copy(to, std::signbit(value) ? "-0" : "0");
-    if (value > -kExactInteger && value < kExactInteger && std::trunc(value) == value)
+    if (std::abs(value) <= kLargestPlainInteger && std::trunc(value) == value)
         return format_integer(to, static_cast<int64_t>(value));
 
-    // d.ddde[+-]xx: take the digits and the exponent apart and lay them out again.
-    char scientific[kMaxDoubleChars];
-    const auto printed = std::to_chars(scientific, scientific + sizeof scientific, std::abs(value),
-                                       std::chars_format::scientific);
-    const std::string_view text(scientific, printed.ptr - scientific);
-    const size_t e = text.find('e');
-    char digits[kMaxDoubleChars];
-    size_t count = 0;
-    for (const char c : text.substr(0, e))
-        if (c != '.') digits[count++] = c;
-    const char* exponent_at = text.data() + e + 1 + (text[e + 1] == '+');
-    int exponent = 0;
-    std::from_chars(exponent_at, printed.ptr, exponent);
-
+    const DecimalDigits number = grisu_digits(std::abs(value));
+    const char* const digits = number.digits.data();
+    const size_t count = number.count;
+    const int length = static_cast<int>(count), scale = number.scale, exponent = scale + length - 1;
     char* at = to;
     if (value < 0) *at++ = '-';
-    const int length = static_cast<int>(count);
-    const int scale = exponent - (length - 1);  // value = digits * 10^scale
     if (scale >= 0 && exponent < length + 7) {
         at += copy(at, {digits, count});
         for (int i = 0; i < scale; ++i) *at++ = '0';

@@ -54,8 +54,8 @@ inline size_t format_integer(char* to, int64_t value) {
 std::optional<double> parse_double(std::string_view text);
 std::optional<long double> parse_long_double(std::string_view text);
 
-/// The shortest digits that read back as `value`, laid out as Redis 7.2 does: `3`, `0.1`, `1e+21`, `inf`,
-/// `nan`. Writes at most kMaxDoubleChars and returns how many.
+/// Spells `value` as Redis 8 does: `3`, `0.1`, `1e+21`, `inf`, `nan`. The text reads back as the same double.
+/// Writes at most kMaxDoubleChars and returns how many.
 size_t format_double(char* to, double value);
 
 /// 17 decimals without trailing zeros, never an exponent: how INCRBYFLOAT stores its result.

@@ -21,8 +21,9 @@ void push_error(lua_State* lua, std::string_view text) {
 }
 
 std::string word_of_number(double number) {
-    if (number == std::trunc(number) && std::fabs(number) <= 0x1p62)
-        return std::to_string(static_cast<int64_t>(number));
+    // Unlike a reply, an argument loses the sign of a zero and keeps that of a NaN.
+    if (number == 0) return "0";
+    if (std::isnan(number) && std::signbit(number)) return "-nan";
     char digits[kMaxDoubleChars];
     return {digits, format_double(digits, number)};
 }

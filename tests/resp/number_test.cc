@@ -53,7 +53,7 @@ TEST(Number, DoublesAreReadAsTheCLibraryReadsThem) {
     EXPECT_EQ(parse_long_double(std::string(5120, '0')), std::nullopt);
 }
 
-TEST(Number, DoublesArePrintedShortest) {
+TEST(Number, DoublesArePrintedAsInRedis) {
     EXPECT_EQ(print(0), "0");
     EXPECT_EQ(print(-0.0), "-0");
     EXPECT_EQ(print(3), "3");
@@ -61,7 +61,14 @@ TEST(Number, DoublesArePrintedShortest) {
     EXPECT_EQ(print(0.1), "0.1");
     EXPECT_EQ(print(-123.456), "-123.456");
     EXPECT_EQ(print(1e15), "1000000000000000");
+    EXPECT_EQ(print(1e17), "100000000000000000");
+    EXPECT_EQ(print(-0x1p62), "-4611686018427387904");
+    EXPECT_EQ(print(0x1p63), "9223372036854776000");
+    EXPECT_EQ(print(5e18), "5e+18");
     EXPECT_EQ(print(1e21), "1e+21");
+    EXPECT_EQ(print(1e23), "99999999999999990000000");
+    EXPECT_EQ(print(5e-324), "5e-324");
+    EXPECT_EQ(print(1.7976931348623157e308), "1.7976931348623157e+308");
     EXPECT_EQ(print(1.5e300), "1.5e+300");
     EXPECT_EQ(print(0.0001), "0.0001");
     EXPECT_EQ(print(1e-7), "1e-7");

@@ -62,18 +62,15 @@ std::optional<geo::Point> point_of_member(const ZsetValue& places, std::string_v
 }
 
 void reply_distance(Call& call, double distance) {
-    call.reply.bulk(fmt::format("{:.4f}", distance));
+    constexpr int kScale = 10'000;
+    const long long scaled = std::llrint(distance * kScale);  // as Redis rounds; printf may differ near a tie
+    call.reply.bulk(fmt::format("{}.{:04}", scaled / kScale, scaled % kScale));
 }
 
 void reply_point(Call& call, const geo::Point& point) {
     call.reply.array(2);
-    for (const double degrees : {point.longitude, point.latitude}) {
-        const std::string text = format_long_double(degrees);
-        if (call.reply.resp3())
-            call.reply.raw(fmt::format(",{}\r\n", text));
-        else
-            call.reply.bulk(text);
-    }
+    call.reply.double_(point.longitude);
+    call.reply.double_(point.latitude);
 }
 
 // ---- adding and reading places

@@ -1,4 +1,6 @@
 // ZRANDMEMBER and ZSCAN.
+#include <fmt/format.h>
+
 #include "base/random/thread_rng.h"
 #include "commands/families.h"
 #include "commands/keys/collection_scan.h"
@@ -51,18 +53,19 @@ void zscan(Call& call) {
     if (!found) return;
     const ZsetValue& value = found->value;
     const bool is_empty = value.size() == 0;
-    scan_collection(call, ScanOf::scored_members, is_empty,
-                    [&](const ScanOptions& options, ScanBatch& batch) {
-                        const auto add = [&](std::string_view member, double score) {
-                            if (!options.matches(member)) return;
-                            batch.add(member);
-                            if (!options.without_values) batch.add_score(score);
-                        };
-                        if (value.outgrown())
-                            return value.scan(*cursor, static_cast<uint64_t>(options.count), add);
-                        value.walk(0, value.size(), false, add);  // Redis returns a small one whole
-                        return uint64_t{0};
-                    });
+    scan_collection(
+        call, ScanOf::scored_members, is_empty, [&](const ScanOptions& options, ScanBatch& batch) {
+            const auto add = [&](std::string_view member, double score) {
+                if (!options.matches(member)) return;
+                batch.add(member);
+                if (options.without_values) return;
+                // Redis spells the scores of a large set differently here than anywhere else.
+                value.outgrown() ? batch.add(fmt::format("{:.17g}", score)) : batch.add_score(score);
+            };
+            if (value.outgrown()) return value.scan(*cursor, static_cast<uint64_t>(options.count), add);
+            value.walk(0, value.size(), false, add);  // Redis returns a small one whole
+            return uint64_t{0};
+        });
 }
 
 constexpr uint64_t kReadSlow = kCatRead | kCatSortedSet | kCatSlow;
