@@ -298,8 +298,9 @@ constexpr CommandSpec kCommands[] = {
 
 }  // namespace
 
-void put_members(ZsetValue& value, std::span<const ZsetElement> members) {
-    add_members(value, {}, members);
+bool put_members(ZsetValue& value, std::span<const ZsetElement> members) {
+    const AddCounts counts = add_members(value, {}, members);
+    return counts.added + counts.updated != 0;
 }
 
 void add_to_zset(Call& call, const AddOptions& options, std::span<const ZsetElement> added) {

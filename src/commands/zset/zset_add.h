@@ -15,7 +15,8 @@ struct AddOptions {
 };
 
 /// Gives the members these scores, and adds those that are missing. They are no views into `value`.
-void put_members(ZsetValue& value, std::span<const ZsetElement> members);
+/// Returns false if that changes nothing.
+bool put_members(ZsetValue& value, std::span<const ZsetElement> members);
 
 /// Adds to the sorted set at args[1], and replies.
 void add_to_zset(Call& call, const AddOptions& options, std::span<const ZsetElement> added);

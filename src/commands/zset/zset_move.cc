@@ -48,12 +48,12 @@ void transfer(Call& call, FoundZset& source, FoundZset& target, const Members& m
         elements.push_back({member.name, member.score});
         names.emplace_back(member.name);
     }
-    put_members(target.value, elements);
+    const bool changes_target = put_members(target.value, elements);
     // A refusal doesn't undo changes to the source's pages.
     if (!collection_fits(call, target.value.bytes().size())) return;
     source.value.erase_all(names);
     prepare_zset(call, call.args[1], source);
-    store_zset(call, call.args[2], target.value, target.expire_at_ms);
+    if (changes_target) store_zset(call, call.args[2], target.value, target.expire_at_ms);
     store_zset(call, call.args[1], source.value, source.expire_at_ms);
     if (call.keys.is_followed()) note_for_replicas(call, members);
     call.reply.array(members.size());
@@ -106,37 +106,36 @@ std::optional<Selection> parse_end(Call& call) {
 }
 
 std::optional<Selection> parse_scores(Call& call) {
-    if (call.args.size() < 6) return call.refuse(errors::kSyntax);
+    if (call.args.size() < 6) return call.refuse("ERR wrong number of arguments for 'zmove' command");
     const auto low = parse_score_bound(call.args[4]), high = parse_score_bound(call.args[5]);
     if (!low || !high) return call.refuse(kBadScoreBound);
     return Selection{.scores = std::pair(*low, *high), .max_count = SIZE_MAX};
 }
 
 /// Adds the `[COUNT count]` that begins at args[at].
-std::optional<Selection> with_count(Call& call, std::optional<Selection> selection, size_t at,
-                                    bool allows_0) {
+std::optional<Selection> with_count(Call& call, std::optional<Selection> selection, size_t at) {
     if (!selection || call.args.size() == at) return selection;
     if (call.args.size() != at + 2 || !word_is(call.args[at], "count")) return call.refuse(errors::kSyntax);
     const auto count = parse_integer(call.args[at + 1]);
-    if (!count || *count < (allows_0 ? 0 : 1))
-        return call.refuse(allows_0 ? "ERR value is out of range, must be positive"
-                                    : "ERR count should be greater than 0");
+    if (!count || *count < 1) return call.refuse("ERR count should be greater than 0");
     selection->max_count = static_cast<size_t>(*count);
     return selection;
 }
 
 /// ZMOVE source target MIN|MAX|BYSCORE min max [COUNT count]
 void zmove(Call& call) {
-    const auto selection = word_is(call.args[3], "byscore") ? with_count(call, parse_scores(call), 6, true)
-                                                            : with_count(call, parse_end(call), 4, true);
+    const auto selection = word_is(call.args[3], "byscore") ? with_count(call, parse_scores(call), 6)
+                                                            : with_count(call, parse_end(call), 4);
     if (selection && move_chosen(call, *selection) == PopResult::nothing_there) call.reply.null_array();
 }
 
 /// BZMOVE source target MIN|MAX timeout [COUNT count]
 void bzmove(Call& call) {
-    const auto selection = with_count(call, parse_end(call), 5, false);
-    const auto deadline_ms = selection ? seconds_deadline(call, call.args[4]) : std::nullopt;
-    if (selection && deadline_ms && move_chosen(call, *selection) == PopResult::nothing_there)
+    const auto end = parse_end(call);
+    const auto deadline_ms = end ? seconds_deadline(call, call.args[4]) : std::nullopt;
+    if (!deadline_ms) return;
+    const auto selection = with_count(call, end, 5);
+    if (selection && move_chosen(call, *selection) == PopResult::nothing_there)
         wait_for_elements(call, *deadline_ms, &ReplyWriter::null_array);
 }
 
@@ -163,29 +162,42 @@ void zmovemember(Call& call) {
     NamedMembers named;
     for (size_t at = 3; at < call.args.size(); ++at) {
         const std::string_view word = call.args[at];
-        if (word_is(word, "nx")) {
+        if (word_is(word, "nx") && !named.only_new) {
             named.only_new = true;
-        } else if (word_is(word, "xx")) {
+        } else if (word_is(word, "xx") && !named.only_present) {
             named.only_present = true;
         } else if (word_is(word, "members") && named.names.empty() && at + 1 < call.args.size()) {
             const auto count = parse_integer(call.args[++at]);
-            if (!count || *count <= 0) return call.reply.error("ERR num-members should be greater than 0");
+            if (!count || *count <= 0)
+                return call.reply.error("ERR Number of members must be a positive integer");
             if (std::cmp_greater_equal(*count, call.args.size() - at))
-                return call.reply.error("ERR num-members must match the number of members");
+                return call.reply.error("ERR The `num-members` parameter must match the number of arguments");
             named.names = call.args.subspan(at + 1, static_cast<size_t>(*count));
             at += named.names.size();
         } else {
             return call.reply.error(errors::kSyntax);
         }
     }
-    if (named.names.empty()) return call.reply.error(errors::kSyntax);
+    if (named.names.empty()) return call.reply.error("ERR Mandatory argument MEMBERS is missing");
     if (named.only_new && named.only_present)
         return call.reply.error("ERR XX and NX options at the same time are not compatible");
     if (move_chosen(call, named) == PopResult::nothing_there) call.reply.null_array();
 }
 
 void move_events(const KeyEvents& events) {
-    events.emit_in_order({{events.args()[2], "zadd"}, {events.args()[1], "zrem"}});
+    const Args args = events.args();
+    const KeyChange *source = nullptr, *target = nullptr;
+    for (const KeyChange& change : events.changes())
+        if (!events.emit_common(change)) (change.key == args[1] ? source : target) = &change;
+    if (target != nullptr && target->what == KeyChange::What::added) events.add('n', *target, "new");
+    if (source != nullptr) {
+        events.add('z', *source,
+                   word_is(args[3], "min")   ? "zpopmin"
+                   : word_is(args[3], "max") ? "zpopmax"
+                                             : "zrem");
+        if (source->what == KeyChange::What::removed) events.add('g', *source, "del");
+    }
+    if (target != nullptr) events.add('z', *target, "zadd");
 }
 
 void send_notes(ReplicaFeed& feed) {
