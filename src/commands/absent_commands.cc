@@ -21,7 +21,7 @@ constexpr AbsentFamily kAbsentFamilies[] = {
     {"vector sets",
      "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim"},
     {"path hashes",
-     "@pathhash phcard phdel phdelprefix phexists phget phgetall phlongest phmget phmset "
+     "@pathhash phdel phget phgetall phmget phmset phpathcount phpathdel phpathexists phpathscan "
      "phprefixes phscan phset"},
     {"set members that expire",
      "saddex sexpire sexpireat sexpiretime spersist spexpire spexpireat spexpiretime "

@@ -90,6 +90,13 @@ void restate_hsetex(CommandWords& words) {
         if (word_is(words[at], "pxat")) limit_field_expiry(words, at + 1);
 }
 
+/// A rewritten log has an XCLAIM with FORCE for each pending entry, also if the stream no longer has it.
+void force_deleted_entries(CommandWords& words) {
+    constexpr size_t kFirstOption = 6;
+    const auto is_force = [](std::string_view word) { return word_is(word, "force"); };
+    if (std::ranges::any_of(words | std::views::drop(kFirstOption), is_force)) words.emplace_back("FORCE");
+}
+
 bool is_one_of(std::string_view name, std::initializer_list<std::string_view> names) {
     return std::ranges::any_of(names, [name](std::string_view one) { return word_is(name, one); });
 }
@@ -103,7 +110,7 @@ bool writes_lacking_type(std::string_view name) {
         return !word_is(prefix, "torc") && std::ranges::none_of(module_type_rows(), has_prefix);
     return is_one_of(
         name, {"ardel", "ardelrange", "arinsert", "armset", "arring", "arseek", "arset", "vadd", "vrem",
-               "vsetattr", "phset", "phmset", "phdel", "phdelprefix", "gcra", "gcrasetvalue"});
+               "vsetattr", "phset", "phmset", "phdel", "phpathdel", "phdelprefix", "gcra", "gcrasetvalue"});
 }
 
 /// Redis logs these for compressed bitmaps, which Torc holds as strings.
@@ -187,6 +194,7 @@ LoggedCommand to_client_form(CommandWords& words, unsigned source_version) {
         put_list_last(words, 2, "FIELDS", 1);
         limit_field_expiry(words, 2);
     }
+    if (word_is(name, "xclaim")) force_deleted_entries(words);
     if (word_is(name, "hsetex")) restate_hsetex(words);
     if (word_is(name, "xdelex")) put_list_last(words, 2, "IDS", 1);
     if (word_is(name, "xackdel")) put_list_last(words, 3, "IDS", 1);

@@ -66,6 +66,11 @@ TEST(ClientForm, IdempotentAddsAreReplayedAndDuplicatesDropped) {
     EXPECT_EQ(client_form("XIDMPRECORD x p i 5-0"), "XIDMPRECORD x p i 5-0");
 }
 
+TEST(ClientForm, AForcedClaimAlsoTakesDeletedEntries) {
+    EXPECT_EQ(client_form("XCLAIM x g c 0 1-1 JUSTID FORCE"), "XCLAIM x g c 0 1-1 JUSTID FORCE FORCE");
+    EXPECT_EQ(client_form("XCLAIM x g force 0 1-1 JUSTID"), "XCLAIM x g force 0 1-1 JUSTID");
+}
+
 TEST(ClientForm, FieldsExpireNoLaterThanTorcAllows) {
     EXPECT_EQ(client_form("HPEXPIREAT h 9000000000000000000 FIELDS 1 a"),
               "HPEXPIREAT h 70368744177663 FIELDS 1 a");
@@ -74,7 +79,7 @@ TEST(ClientForm, FieldsExpireNoLaterThanTorcAllows) {
 }
 
 TEST(ClientForm, WritesOfLackingTypesAreRecognized) {
-    for (const char* line : {"ARSET a 0 x", "vadd v VALUES 1 1 e", "TS.ADD t 1 1"})
+    for (const char* line : {"ARSET a 0 x", "vadd v VALUES 1 1 e", "TS.ADD t 1 1", "PHPATHDEL p a"})
         EXPECT_EQ(client_form(line), "lacking");
 }
 

@@ -39,7 +39,10 @@ void copy(Call& call) {
     call.reply.integer(1);
 }
 
+/// MOVE key db [REPLACE]. The option is from Valkey 9.2.
 void move(Call& call) {
+    const bool replaces = call.args.size() == 4 && word_is(call.args[3], "replace");
+    if (call.args.size() > 3 && !replaces) return call.reply.error(errors::kSyntax);
     const auto db = db_argument(call, call.args[2]);
     if (!db) return;
     if (*db == call.keys.db()) return call.reply.error(errors::kSameObject);
@@ -47,7 +50,7 @@ void move(Call& call) {
     const std::string_view key = call.args[1];
     if (!has_key(call.keys, key, Keyspace::kUsed)) return call.reply.integer(0);
     Keyspace& target = call.keys.in_db(*db);
-    if (has_key(target, key)) return call.reply.integer(0);
+    if (!replaces && has_key(target, key)) return call.reply.integer(0);
     move_value(call.keys, key, target);
     call.reply.integer(1);
 }
@@ -81,6 +84,14 @@ void move_events(const KeyEvents& events) {
     events.emit_move("move_from", "move_to");
 }
 
+/// Redis doesn't know REPLACE.
+void replicate_move(ReplicaFeed& feed) {
+    const Args args = feed.args();
+    if (args.size() == 3) return replicate_verbatim(feed);
+    feed.send({"copy", args[1], args[1], "DB", args[2], "REPLACE"});
+    feed.send({"del", args[1]});
+}
+
 constexpr KeySpec kCopies[] = {{.flags = kKeyRO | kKeyAccess},
                                {.flags = kKeyOW | kKeyUpdate, .begin_index = 2}};
 constexpr KeySpec kMoves[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
@@ -91,8 +102,8 @@ constexpr uint64_t kWriteSlow = kCatKeyspace | kCatWrite | kCatSlow;
 constexpr CommandSpec kCommands[] = {
     on_write({"copy", -3, kWrite | kDenyOom | kOtherDb, kWriteSlow, kCopies, copy}, {'g', copy_events},
              replicate_verbatim),
-    on_write({"move", 3, kWrite | kFast | kOtherDb, kWriteFast, kMoves, move}, {'g', move_events},
-             replicate_verbatim),
+    on_write({"move", -3, kWrite | kFast | kOtherDb, kWriteFast, kMoves, move}, {'g', move_events},
+             replicate_move),
     on_cluster(on_write({"swapdb", 3, kWrite | kFast | kLocksAll, kWriteFast | kCatDangerous, {}, swapdb},
                         {'g', kNoEvent}, replicate_verbatim),
                Spread::ring_step),

@@ -99,6 +99,9 @@ struct ClaimOptions {
     std::optional<int64_t> delivered_ms;
     std::optional<int64_t> deliveries;
     bool force = false;
+    /// A second FORCE, with JUSTID, also makes a deleted entry pending, as replaying a log needs. It is no
+    /// new word, so that a server which lacks this still runs the command.
+    bool forces_deleted = false;
     bool only_ids = false;
     std::optional<StreamId> last_id;
 };
@@ -110,7 +113,7 @@ std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
         const std::string_view word = call.args[i];
         const bool has_value = i + 1 < call.args.size();
         if (word_is(word, "force")) {
-            options.force = true;
+            options.forces_deleted = std::exchange(options.force, true);
         } else if (word_is(word, "justid")) {
             options.only_ids = true;
         } else if (word_is(word, "idle") && has_value) {
@@ -135,10 +138,6 @@ std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
     if (options.delivered_ms && (*options.delivered_ms < 0 || *options.delivered_ms > call.now_ms))
         options.delivered_ms = call.now_ms;
     return options;
-}
-
-void reply_claimed(Call& call, const StreamCursor& cursor, bool only_ids) {
-    only_ids ? call.reply.bulk(cursor.id().text()) : reply_entry(call, cursor);
 }
 
 /// XCLAIM key group consumer min-idle-time id [id ...] [options]
@@ -166,7 +165,8 @@ void xclaim(Call& call) {
         auto entry = group.pending().find(id);
         const StreamCursor cursor = found->found.stream.from(id);
         const bool exists = !cursor.at_end() && cursor.id() == id;
-        if (!exists) {
+        // A log records the dropping of a deleted entry with the same command.
+        if (!exists && (entry || !options->forces_deleted || !options->only_ids)) {
             consumer.drop(id);
             continue;
         }
@@ -181,7 +181,7 @@ void xclaim(Call& call) {
         else if (!options->only_ids)
             ++entry->deliveries;
         consumer.take(id, options->delivered_ms.value_or(call.now_ms), entry->deliveries);
-        reply_claimed(call, cursor, options->only_ids);
+        options->only_ids ? call.reply.bulk(id.text()) : reply_entry(call, cursor);
         ++claimed;
     }
     call.reply.end_deferred_array(mark, claimed);
@@ -248,7 +248,8 @@ void xautoclaim(Call& call) {
     call.reply.array(3);
     call.reply.bulk(next.text());
     call.reply.array(claimed.size());
-    for (const auto& [entry, cursor] : claimed) reply_claimed(call, cursor, only_ids);
+    for (const auto& [entry, cursor] : claimed)
+        only_ids ? call.reply.bulk(entry.id.text()) : reply_entry(call, cursor);
     call.reply.array(deleted.size());
     for (const StreamId id : deleted) call.reply.bulk(id.text());
     found->store(call, call.args[1], BlockedReaders::keep_waiting);

@@ -100,13 +100,18 @@ COMMANDS = encode([
     ["RESTORE", "imported", 0, payload(*HELD[b"packed-names"][:2], 15, has_checksum=False), "REPLACE"],
     ["MULTI"], ["BITCONVERT", "flags"], ["SETBIT", "flags", 1, 1], ["BLESS", "SET", "flags", "NO-EVICT"], ["EXEC"],
     ["BITCONVERT", "no-bits"], ["BITROAROP", "OR", "both", "flags", "bits"],
-    ["PHSET", "paths", "a", "FIELDS", 1, "f", "v"],
+    ["PHSET", "paths", "a", "FIELDS", 1, "f", "v"], ["PHPATHDEL", "paths", "a", "WITHSUBPATHS"],
+    ["SET", "moved", "old"], ["SELECT", 1], ["SET", "moved", "new"], ["MOVE", "moved", 0, "REPLACE"], ["SELECT", 0],
+    # A rewritten file lists pending entries that the stream no longer has. Later the same command drops one.
+    ["XADD", "jobs", "3-0", "a", 1], ["XGROUP", "CREATE", "jobs", "g", "3-0"],
+    *(["XCLAIM", "jobs", "g", "ann", 0, ms, "TIME", 5, "RETRYCOUNT", 7, "JUSTID", "FORCE"] for ms in (1, 2, 3, 2)),
     ["RPUSH", "from", 1, 2], ["LMOVEM", "from", "to", "LEFT", "LEFT", "EXACTLY", 2, "OBO"],
     ["ZADD", "low", 1, "a"], ["ZMOVE", "low", "high", "MIN"], ["SET", "last", 1]])
 EXPIRY = encode([["SADD", "visitors", "a"], ["SPEXPIREAT", "visitors", 4 * 10**12, "MEMBERS", 1, "a"],
                  ["SPERSIST", "visitors", "MEMBERS", 1, "a"]])
 AFTER_COMMANDS = {b"imported": PERSON, b"flags": b"\x40", b"no-bits": b"", b"both": HELD[b"bits"][2],
-                  b"to": [b"2", b"1"], b"high": [(b"a", 1.0)], b"last": b"1"}
+                  b"to": [b"2", b"1"], b"high": [(b"a", 1.0)], b"last": b"1", b"moved": b"new",
+                  b"jobs": ([[b"3-0", [b"a", b"1"]]], [(b"g", b"3-0", [(b"1-0", b"ann", 7), (b"3-0", b"ann", 7)])])}
 
 
 def shown(values):

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The commands of Redis 8.10 and 8.12 equal a model, through any node and on a replica that runs Redis 7.0.
 
-No packaged server has these versions, so the model follows their documentation.
+No packaged server has these versions, so the model follows their source code.
 
 usage: newest_commands_test.py SERVER [OneServer | ThreeNodes | ThreeLinearizableNodes | FiveNodes | ...]
 """
@@ -173,12 +173,13 @@ class Commands:
             "WRONGTYPE": "LMOVEM l z LEFT LEFT, LMOVEM z l LEFT LEFT, BLMOVEM l z LEFT LEFT 0, ZMOVE z l MIN, "
                          "BZMOVE l z MAX 0, ZMOVEMEMBER z l MEMBERS 1 a, SUNIONCARD 2 s l, SDIFFCARD 2 none l",
             "syntax": "LMOVEM l m UP LEFT, LMOVEM l m LEFT LEFT COUNT 1, LMOVEM l m LEFT LEFT COUNT 1 ANY, "
-                      "LMOVEM l m LEFT LEFT SOME 1 OBO, ZMOVE z y MID, ZMOVE z y BYSCORE 1, ZMOVE z y MIN COUNT, "
+                      "LMOVEM l m LEFT LEFT SOME 1 OBO, ZMOVE z y MID, MOVE l 1 NOW, ZMOVE z y MIN COUNT, "
                       "BZMOVE z y BYSCORE 0, ZMOVEMEMBER z y MEMBERS 1 a b, ZMOVEMEMBER z y NX NX NX, "
                       "SDIFFCARD 1 s APPROX, SUNIONCARD 1 s LIMIT",
             "greater than 0": "LMOVEM l m LEFT LEFT EXACTLY 0 OBO, BZMOVE z y MIN 0 COUNT 0, SUNIONCARD 0 s, "
-                              "ZMOVEMEMBER z y MEMBERS 0 a",
-            "positive": "ZMOVE z y MIN COUNT -1, XREAD MAXCOUNT 0 STREAMS x 0, XREAD MAXSIZE -1 STREAMS x 0",
+                              "ZMOVE z y MIN COUNT 0, ZMOVE z y BYSCORE 0 1 COUNT 0, ZMOVE z y MIN COUNT -1",
+            "number of arguments": "ZMOVE z y BYSCORE 1",
+            "positive": "ZMOVEMEMBER z y MEMBERS 0 a, XREAD MAXCOUNT 0 STREAMS x 0, XREAD MAXSIZE -1 STREAMS x 0",
             "timeout": "BLMOVEM l m LEFT LEFT -1, BZMOVE z y MIN soon", "not a float": "ZMOVE z y BYSCORE a 1",
             "must match": "ZMOVEMEMBER z y MEMBERS 2 a", "not compatible": "ZMOVEMEMBER z y NX MEMBERS 1 a XX",
             "equal to COUNT": "XREAD COUNT 2 MAXCOUNT 1 STREAMS x 0",
@@ -188,8 +189,42 @@ class Commands:
                 reply = self.ask(command)
                 self.assertIsInstance(reply, ErrorReply, command)
                 self.assertIn(error, str(reply), command)
-        self.assertIsNone(self.ask("ZMOVE z y MIN COUNT 0"))
         self.assertEqual([self.ask(read) for read in ("LLEN l", "ZCARD z", "DBSIZE")], [2, 1, 4])
+
+    def check_events_of_moves(self):
+        for client in self.clients:
+            client.call("CONFIG", "SET", "notify-keyspace-events", "KAn")
+        with self.nodes[0].client(20) as listener:
+            listener.call("PSUBSCRIBE", "__keyspace@0__:{e}*")
+            wait_for("every node sends events", lambda: all(
+                self.clients[0].pipeline([["SET", "{e}probe", 1], ["DEL", "{e}probe"]])
+            ) and select.select([listener.socket], [], [], 0.1)[0])
+            for command, events in {
+                "ZADD {e}a 1 m 2 n 3 o 4 p": "a:new a:zadd",
+                "ZMOVE {e}a {e}b MIN": "b:new a:zpopmin b:zadd",
+                "BZMOVE {e}a {e}b MAX 0": "a:zpopmax b:zadd",
+                "ZMOVE {e}a {e}b BYSCORE 2 2": "a:zrem b:zadd",
+                "ZMOVEMEMBER {e}a {e}b MEMBERS 1 o": "a:zrem a:del b:zadd",
+                "ZADD {e}a 1 m": "a:new a:zadd",
+                "ZMOVE {e}a {e}b MIN COUNT 9": "a:zpopmin a:del",  # the target has it already
+                "DEL {e}b": "b:del",
+            }.items():
+                self.clients[0].call(*command.split())
+                heard = (b"%s:%s" % (channel.split(b"}")[1], event) for _, _, channel, event in iter(listener.read, 0))
+                of_sets = (event.decode() for event in heard if not event.startswith(b"probe"))
+                self.assertEqual(" ".join(next(of_sets) for _ in events.split()), events, command)
+        for client in self.clients:
+            client.call("CONFIG", "SET", "notify-keyspace-events", "")
+
+    def check_a_move_replaces_a_value(self):
+        with self.rng.choice(self.nodes).client(60) as other:
+            other.call("SELECT", 1)
+            for size in 1, 5000:
+                elements = [b"element-%d" % number for number in range(size)]
+                checked(other.pipeline([["DEL", "k"], ["SADD", "k", *elements], ["PEXPIREAT", "k", FAR_MS]]))
+                self.clients[0].call("RPUSH", "k", *elements)
+                self.assertEqual([self.ask(f"MOVE k 1 {option}") for option in ("", "REPLACE", "REPLACE")], [0, 1, 0])
+                self.assertEqual(other.pipeline([["LRANGE", "k", 0, -1], ["TTL", "k"]]), [elements, -1])
 
     def block(self, text):
         def blocked():

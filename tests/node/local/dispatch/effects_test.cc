@@ -58,6 +58,7 @@ TEST_F(Effects, OfCollectionsAreTheCommandsThatDoTheSameAnywhere) {
                 ElementsAre("MULTI", "lpop n 2", "lpush o b a", "EXEC"));
     EXPECT_THAT(of("ZADD y 0.1 a 2 b"), ElementsAre("zadd y 0.1 a 2 b"));
     EXPECT_THAT(of("BZMOVE y z MIN 0"), ElementsAre("MULTI", "zadd z 0.1 a", "zrem y a", "EXEC"));
+    EXPECT_THAT(of("MOVE z 1 REPLACE"), ElementsAre("MULTI", "copy z z DB 1 REPLACE", "del z", "EXEC"));
     EXPECT_THAT(of("SADD s a"), ElementsAre("sadd s a"));
     EXPECT_THAT(of("SADD s a"), ElementsAre());
     EXPECT_THAT(of("SADD s b c"), ElementsAre("sadd s b c"));
