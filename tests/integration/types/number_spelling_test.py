@@ -27,10 +27,11 @@ def doubles(rng):
 
 def commands_with(number):
     script = "local n = tonumber(ARGV[1]) redis.setresp(3) "
+    in_large = number if float(number) else 0  # only a large set of Redis keeps the sign of a zero
     texts = [f"ZADD z {number} a", "ZSCORE z a", "ZMSCORE z a", "ZRANGE z 0 -1 WITHSCORES", "ZRANK z a WITHSCORE",
              "ZRANDMEMBER z 1 WITHSCORES", "ZSCAN z 0", "ZUNION 1 z WEIGHTS 3 WITHSCORES", "ZDIFF 1 z WITHSCORES",
              "ZINCRBY z 0.1 a", f"ZADD z INCR {number} a", "ZPOPMIN z", f"ZADD z {number} a", "ZMPOP 1 z MAX",
-             f"ZADD z {number} a", "BZPOPMAX z 0", f"ZADD large {number} {'m' * 70}", "ZSCAN large 0",
+             f"ZADD z {number} a", "BZPOPMAX z 0", f"ZADD large {in_large} {'m' * 70}", "ZSCAN large 0",
              f"INCRBYFLOAT s {number}", "INCRBYFLOAT s 0.1", f"HINCRBYFLOAT h f {number}",
              f"INCREX x BYFLOAT {number}", "DEL z large s h x"]
     return [text.split() for text in texts] + [["EVAL", script + body, 1, "z", number] for body in (
