@@ -4,13 +4,35 @@
 
 #include <array>
 
+#include "rdb/back_lengths.h"
 #include "rdb/dump_payload.h"
 #include "rdb/portable_payload.h"
 #include "rdb/stream_payload.h"
+#include "rdb/value_pieces.h"
 #include "resp/command_text.h"
+#include "resp/reply_tree.h"
 #include "resp/wrapped_command.h"
 
 namespace torc {
+namespace {
+
+/// Builds a stream by commands, which every replica takes.
+void add_stream_in_pieces(ChangeDraft& draft, DbId db, std::string_view key, std::string_view record) {
+    draft.add(db, {"DEL", key});
+    (void)send_value_pieces({ValueType::stream, record}, [&](std::string_view commands) {
+        while (!commands.empty()) {
+            ReplyTree command;
+            commands.remove_prefix(parse_reply(commands, command));
+            std::vector<std::string_view> words;
+            for (const ReplyTree& word : command.items) words.emplace_back(word.text);
+            words.insert(words.begin() + 1, key);
+            draft.add(db, words);
+        }
+        return Result<void>();
+    });
+}
+
+}  // namespace
 
 void ChangeDraft::select(DbId db) {
     if (empty())
@@ -60,6 +82,12 @@ void ReplicaDialect::add_restore(ChangeDraft& draft, DbId db, std::string_view k
     if (!field_expiry && has_field_expiry(payload)) {
         draft.add(db, restore(without_field_expiry(payload)));
         return add_for_torc(draft, db, restore(payload));
+    }
+    // Replicas may disagree on the payload's listpacks, and don't say which they can read.
+    if (with_back_lengths(payload, BackLengths::shorter)) {
+        add_stream_in_pieces(draft, db, key, read_payload(payload)->bytes);
+        if (expire_at_ms != kNoExpiry) draft.add(db, {"PEXPIREAT", key, at_ms});
+        return;
     }
     // Redis ignores a stream's extras, but Torc's second release refuses them.
     if (const size_t extras = has_torc ? 0 : stream_extras(payload).size(); extras != 0) {
