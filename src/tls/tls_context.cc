@@ -65,6 +65,8 @@ Result<void> choose_ciphers(SSL_CTX* context, const TlsSettings& settings) {
     if (!settings.cipher_suites.empty() &&
         SSL_CTX_set_ciphersuites(context, settings.cipher_suites.c_str()) != 1)
         return wrong("the cipher suites", settings.cipher_suites);
+    if (!settings.groups.empty() && SSL_CTX_set1_groups_list(context, settings.groups.c_str()) != 1)
+        return wrong("the groups", settings.groups);
     if (settings.prefers_own_ciphers) SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
     if (settings.dh_parameters.empty()) {
         SSL_CTX_set_dh_auto(context, 1);

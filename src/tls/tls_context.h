@@ -37,6 +37,7 @@ struct TlsSettings {
     std::string authorities_file, authorities_directory;
     std::string protocols;               // "TLSv1.2 TLSv1.3"; empty: these two
     std::string ciphers, cipher_suites;  // up to TLS 1.2, and from 1.3 on; empty: OpenSSL's
+    std::string groups;                  // for the key exchange; empty: OpenSSL's
     std::string dh_parameters;           // empty: OpenSSL's
     TlsPeerCheck peer_check = TlsPeerCheck::always;
     TlsPeerNames peer_names;

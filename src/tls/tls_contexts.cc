@@ -12,13 +12,25 @@ namespace torc {
 namespace {
 
 /// These directives shape a context. The others only say where TLS is used.
-constexpr const char* kDirectives[] = {
-    "tls-cert-file",        "tls-key-file",           "tls-key-file-pass",
-    "tls-client-cert-file", "tls-client-key-file",    "tls-client-key-file-pass",
-    "tls-dh-params-file",   "tls-ca-cert-file",       "tls-ca-cert-dir",
-    "tls-auth-clients",     "tls-expected-peer-name", "tls-protocols",
-    "tls-ciphers",          "tls-ciphersuites",       "tls-prefer-server-ciphers",
-    "tls-session-caching",  "tls-session-cache-size", "tls-session-cache-timeout"};
+constexpr const char* kDirectives[] = {"tls-cert-file",
+                                       "tls-key-file",
+                                       "tls-key-file-pass",
+                                       "tls-client-cert-file",
+                                       "tls-client-key-file",
+                                       "tls-client-key-file-pass",
+                                       "tls-dh-params-file",
+                                       "tls-ca-cert-file",
+                                       "tls-ca-cert-dir",
+                                       "tls-auth-clients",
+                                       "tls-expected-peer-name",
+                                       "tls-protocols",
+                                       "tls-ciphers",
+                                       "tls-ciphersuites",
+                                       "tls-prefer-server-ciphers",
+                                       "tls-session-caching",
+                                       "tls-session-cache-size",
+                                       "tls-session-cache-timeout",
+                                       "tls-groups"};
 
 TlsPeerCheck check_of_clients(const Config& config) {
     const std::string wanted = config.text("tls-auth-clients");
@@ -36,6 +48,7 @@ TlsSettings settings_for_accepting(const Config& config) {
     settings.protocols = config.text("tls-protocols");
     settings.ciphers = config.text("tls-ciphers");
     settings.cipher_suites = config.text("tls-ciphersuites");
+    settings.groups = config.text("tls-groups");
     settings.dh_parameters = file_to_read(config, "tls-dh-params-file");
     settings.peer_check = check_of_clients(config);
     settings.prefers_own_ciphers = config.text("tls-prefer-server-ciphers") == "yes";

@@ -61,6 +61,8 @@ constexpr Choice kDisklessLoad[] = {
 constexpr Choice kLogFormats[] = {{"legacy"}, {"logfmt"}, {"json"}};
 constexpr Choice kLogTimestamps[] = {{"legacy"}, {"iso8601"}, {"milliseconds"}};
 constexpr Choice kVersionChecks[] = {{"strict"}, {"relaxed"}};
+constexpr Choice kNoFailover[] = {{"no"}, {"yes"}, {"if-empty"}};
+constexpr Choice kNothing[] = {{""}};
 constexpr Choice kConfigSaves[] = {{"sync"}, {"best-effort"}};
 constexpr Choice kPropagationErrors[] = {{"ignore"}, {"panic"}, {"panic-on-replicas"}};
 constexpr Choice kEndpointTypes[] = {{"ip", static_cast<int>(EndpointType::ip)},
@@ -134,6 +136,7 @@ constexpr Directive kDirectives[] = {
     text("tls-ciphersuites", ""),
     text("tls-expected-peer-name", ""),
     yes_no("tls-prefer-server-ciphers", "no"),
+    text("tls-groups", ""),
     yes_no("tls-session-caching", "yes"),
     integer("tls-session-cache-size", "20480", 0, kMaxInt),
     integer("tls-session-cache-timeout", "300", 0, kMaxInt),
@@ -253,9 +256,9 @@ constexpr Directive kDirectives[] = {
     text("availability-zone", ""),
     integer("slowlog-log-slower-than", "10000", -1, kMax).alias("commandlog-execution-slower-than").live(&LiveSettings::slowlog_log_slower_than_us),
     integer("slowlog-max-len", "128", 0, kMax).alias("commandlog-slow-execution-max-len").live(&LiveSettings::slowlog_max_len),
-    integer("commandlog-request-larger-than", "1048576", -1, kMax),
+    memory("commandlog-request-larger-than", "1048576", -1, kMax),
     integer("commandlog-large-request-max-len", "128", 0, kMax),
-    integer("commandlog-reply-larger-than", "1048576", -1, kMax),
+    memory("commandlog-reply-larger-than", "1048576", -1, kMax),
     integer("commandlog-large-reply-max-len", "128", 0, kMax),
     words("cluster-slot-stats-enabled", "no"),  // any words, which release 3a1253d accepts
     integer("slowlog-entry-max-argc", "32", 1, kMaxInt).no_effect().hide(),
@@ -345,7 +348,7 @@ constexpr Directive kDirectives[] = {
     integer("cluster-node-timeout", "15000", 0, kMax).no_effect(),
     integer("cluster-migration-barrier", "1", 0, kMaxInt).no_effect(),
     integer("cluster-replica-validity-factor", "10", 0, kMaxInt).alias("cluster-slave-validity-factor").no_effect(),
-    yes_no("cluster-replica-no-failover", "no").alias("cluster-slave-no-failover").no_effect(),
+    choice("cluster-replica-no-failover", "no", kNoFailover).alias("cluster-slave-no-failover").no_effect(),
     yes_no("cluster-require-full-coverage", "yes").no_effect(),
     yes_no("cluster-allow-reads-when-down", "no").no_effect(),
     yes_no("cluster-allow-pubsubshard-when-down", "yes").no_effect(),
@@ -405,6 +408,12 @@ constexpr Directive kDirectives[] = {
     text("backupdirname", "backupdir").fixed().no_effect().hide(),
     integer("backup-sealed-ttl", "0", 0, kMax).no_effect().hide(),
     text("off-cpu-tracking", "no").no_effect().hide(),
+    yes_no("cluster-bus-port-protected-mode", "yes").no_effect().hide(),
+    yes_no("config-rewrite-source-aware", "no").fixed().no_effect().hide(),
+    words("io-threads-client-types", "all").fixed().no_effect().hide(),
+    integer("repl-compression-max-latency", "100", 0, kMaxInt).no_effect().hide(),
+    yes_no("stream-stats", "no").no_effect().hide(),
+    choice("preload-file", "", kNothing).fixed().hide(),
     // ---- Other directives of Valkey
     integer("active-defrag-cycle-us", "500", 0, kMaxInt).no_effect().hide(),
     text("bgsave-default-method", "fork").no_effect().hide(),
@@ -417,6 +426,7 @@ constexpr Directive kDirectives[] = {
     integer("cluster-manual-failover-timeout", "5000", 1, kMaxInt).no_effect().hide(),
     integer("cluster-message-gossip-perc", "10", 0, 100).no_effect().hide(),
     integer("cluster-slot-migration-log-max-len", "1000", 0, kMax).no_effect().hide(),
+    integer("cluster-replica-priority", "0", 0, kMaxInt).no_effect().hide(),
     text("debug-context", "").no_effect().hide(),
     yes_no("dual-channel-replication-enabled", "no").no_effect().hide(),
     yes_no("enable-debug-assert", "no").fixed().no_effect().hide(),
@@ -425,14 +435,21 @@ constexpr Directive kDirectives[] = {
     yes_no("forkless-infrastructure-enabled", "no").fixed().no_effect().hide(),
     text("forkless-policy", "require-fork").no_effect().hide(),
     text("hash-seed", "").secret().fixed().no_effect().hide(),
+    integer("hotkeys-sampling-percentage", "1", 1, 100).no_effect().hide(),
+    integer("hotkeys-top-k", "0", 0, 1000).no_effect().hide(),
+    integer("hotkeys-window-seconds", "1", 1, 300).no_effect().hide(),
     yes_no("import-mode", "no").no_effect().hide(),
     yes_no("io-threads-always-active", "no").no_effect().hide(),
     choice("log-format", "legacy", kLogFormats).no_effect().hide(),
     choice("log-timestamp-format", "legacy", kLogTimestamps).no_effect().hide(),
+    integer("maxclients-reserved", "0", 0, 4294967295).no_effect().hide(),
+    number(Kind::memory_or_percent, "maxmemory-scripts", "0", 0, kMax).no_effect().hide(),
     integer("min-io-threads-avoid-copy-reply", "7", 0, kMaxInt).no_effect().hide(),
     integer("min-string-size-avoid-copy-reply", "16384", 0, kMaxInt).no_effect().hide(),
     integer("min-string-size-avoid-copy-reply-threaded", "65536", 0, kMaxInt).no_effect().hide(),
     yes_no("mptcp", "no").fixed().no_effect().hide(),
+    integer("priority-preemptive-poll-interval-us", "2000", 0, kMaxInt).no_effect().hide(),
+    text("priority-subnets", "").no_effect().hide(),
     choice("rdb-version-check", "strict", kVersionChecks).no_effect().hide(),
     words("rdma-bind", "").no_effect().hide(),
     integer("rdma-completion-vector", "-1", -1, kMaxInt).fixed().no_effect().hide(),
@@ -440,7 +457,11 @@ constexpr Directive kDirectives[] = {
     integer("rdma-rx-size", "1048576", 0, kMaxInt).fixed().no_effect().hide(),
     text("repl-compression", "no").no_effect().hide(),
     yes_no("repl-mptcp", "no").fixed().no_effect().hide(),
+    yes_no("repl-throttling-enabled", "no").no_effect().hide(),
     text("slot-migration-max-failover-repl-bytes", "0").no_effect().hide(),
+    text("tls-alt-cert-file", "").no_effect().hide(),
+    text("tls-alt-key-file", "").no_effect().hide(),
+    text("tls-alt-key-file-pass", "").secret().no_effect().hide(),
 };
 // clang-format on
 
@@ -485,6 +506,8 @@ bool is_forgotten(std::string_view name) {
 }
 
 std::string_view why_refused(std::string_view name) {
+    if (word_is(name, "preload-file")) return "Torc preloads no file. Remove this, and load it with torc import";
+    if (word_is(name, "role")) return "Torc has no ACL roles. Give the role's rules to each of its users";
     return word_is(name, "loadmodule") ? kOtherModuleRefusal : std::string_view();
 }
 

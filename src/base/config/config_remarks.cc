@@ -35,9 +35,12 @@ std::vector<std::string> config_remarks(const Config& config) {
             "appendonly no to keep data in memory only, or appendonly yes to silence this warning");
     if (config.live.cluster_client_port.load() != 0 && !config.live.cluster_enabled.load())
         remarks.emplace_back("cluster-client-port has no effect without cluster-enabled yes");
-    if (config.text("notify-keyspace-events").contains('a'))
-        remarks.emplace_back(
-            "Keyspace events of the class a are never published: Torc has no array commands");
+    constexpr std::pair<char, std::string_view> kAbsentEvents[] = {
+        {'a', "array commands"}, {'b', "compressed bitmaps"}, {'p', "path hashes"}, {'r', "rate limiters"}};
+    for (const auto& [letter, what] : kAbsentEvents)
+        if (config.text("notify-keyspace-events").contains(letter))
+            remarks.push_back(fmt::format(
+                "Keyspace events of the class {} are never published: Torc has no {}", letter, what));
     return remarks;
 }
 

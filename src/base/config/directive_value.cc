@@ -83,6 +83,7 @@ Result<std::string> accept_memory(const Directive& directive, std::string_view w
         if (*percent > 100) return invalid("percentage argument must be less or equal to 100");
         return fmt::format("{}%", *percent);
     }
+    if (directive.min < 0 && word.starts_with('-')) return accept_number(directive, word);
     const auto bytes = parse_size(word);
     if (!bytes)
         return invalid(directive.kind == Kind::memory ? "argument must be a memory value"
@@ -174,7 +175,7 @@ Result<std::string> accept_output_limits(Words words, std::string_view current) 
 Result<std::string> accept_keyspace_events(std::string_view letters) {
     constexpr std::string_view kClasses = "g$lshzxetdn";
     constexpr std::string_view kInAll = "g$lshzxetd";
-    constexpr std::string_view others = "KEmaocSTIV";
+    constexpr std::string_view others = "KEmaocSTIVbpr";
     std::string given;
     for (const char c : letters) {
         if (c == 'A')

@@ -279,6 +279,22 @@ TEST_F(ConfigFileTest, TakesWhatOtherVersionsOfRedisTake) {
         EXPECT_EQ(refusal(line), "");
 }
 
+TEST_F(ConfigFileTest, TakesWhatTheNewestServersTake) {
+    for (const char* line :
+         {"repl-throttling-enabled no", "maxmemory-scripts 5%", "cluster-replica-no-failover if-empty",
+          "notify-keyspace-events KEbpr", "io-threads-client-types normal replica", "preload-file \"\""})
+        EXPECT_EQ(refusal(line), "");
+    EXPECT_TRUE(refusal("preload-file rdb:/data/dump.rdb").contains("torc import"));
+    EXPECT_TRUE(refusal("role reader +@read").contains("no ACL roles"));
+
+    Config config;
+    EXPECT_EQ(set_error(config, {{"commandlog-request-larger-than", "2mb"}}), "");
+    EXPECT_EQ(set_error(config, {{"commandlog-reply-larger-than", "-1"}}), "");
+    EXPECT_EQ(config.text("commandlog-request-larger-than"), "2097152");
+    EXPECT_EQ(config.text("commandlog-reply-larger-than"), "-1");
+    EXPECT_NE(set_error(config, {{"commandlog-reply-larger-than", "-1mb"}}), "");
+}
+
 TEST(ConfigTest, ArgumentsAsRedisTakesThem) {
     Config config;
     ASSERT_TRUE(config.load({"--maxmemory 128mb", "--requirepass", "--pw", "--save", "--timeout", "7"}));

@@ -199,7 +199,7 @@ class Tls(RedisPyCase):
     def test_a_bad_setting_changes_nothing(self):
         plain = self.start()
         names = ("tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-ciphers", "tls-ciphersuites",
-                 "tls-protocols", "tls-dh-params-file")
+                 "tls-protocols", "tls-dh-params-file", "tls-groups")
         before = plain.config_get("tls-*")
         (self.root / "noise").write_text("noise")
         for name in names:
