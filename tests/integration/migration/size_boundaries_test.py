@@ -9,7 +9,9 @@ import random
 import sys
 import unittest
 
+from harness.ports import free_port
 from harness.redis_py import RedisFilesCase
+from harness.wait import wait_for
 
 TORC_SERVER = None
 TWO_BACK_LENGTHS = 16378, 2097146
@@ -121,6 +123,15 @@ class NewerPeer(EveryPeer):
     @property
     def program(self):
         return os.path.join(os.environ[self.variable], "redis-server")
+
+    def test_it_follows_a_cluster(self):
+        node = self.start(TORC_SERVER, "node", "--cluster-enabled", "yes", "--cluster-port", free_port())
+        replica = self.peer("replica")
+        self.link(replica, node)
+        for command in commands_for("name", b"x" * TWO_BACK_LENGTHS[0]):
+            node(*command)
+        wait_for("the replica has the same values", lambda: content(replica) == content(node))
+        self.assertEqual((node.info("sync_full"), replica.info("unexpected_error_replies")), ("1", "0"))
 
 
 class Redis8(NewerPeer, RedisFilesCase):
