@@ -557,7 +557,7 @@ Result<void> Node::open_cluster() {
     core_->tracking.is_on_cluster(core_->cluster->tracking_peers);
     core_->cluster->changed_keys.use_clock(environment.clock);
     core_->cluster->changed_keys.mirror_in(core_->news_wishes, KeyNews::kChanges);
-    core_->shared_users = std::make_unique<SharedUsers>(core_->users, parts_->faces.clients(),
+    core_->shared_users = std::make_unique<SharedUsers>(core_->users, config, parts_->faces.clients(),
                                                         environment.disk, environment.clock, directory);
     if (auto opened = core_->shared_users->open(); !opened) return opened;
     if (const auto stored = core_->shared_users->commit_with_configuration(); !stored)

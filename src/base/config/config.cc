@@ -51,6 +51,7 @@ struct Config::Impl {
     mutable std::shared_mutex values_mutex;
     std::vector<std::string> values;  // by index in all_directives()
     std::set<const Directive*> given;  // under values_mutex
+    SharedChanges shared_changes;      // likewise
     std::map<std::string, std::function<Result<void>()>, std::less<>> hooks;
     std::string file_path;
     std::map<const Directive*, std::string> value_warnings;  // changed only by load()
@@ -195,6 +196,27 @@ std::vector<std::pair<std::string, std::string>> Config::get(const std::vector<s
 
 Result<void> Config::set(const std::vector<std::pair<std::string, std::string>>& pairs, bool from_local) {
     std::lock_guard one_at_a_time(impl_->change_mutex);
+    if (auto changed = change(pairs, from_local); !changed) return changed;
+    std::unique_lock lock(impl_->values_mutex);
+    // A text is canonical as it was given, and note() may have replaced it by now.
+    for (const auto& [name, value] : pairs)
+        if (const Directive& directive = *find_directive(name); directive.is_shared)
+            impl_->shared_changes.set[std::string(directive.name)] =
+                directive.kind == Directive::Kind::text ? value : impl_->values[index_of(directive)];
+    return {};
+}
+
+Result<void> Config::adopt(const std::string& name, const std::string& value) {
+    std::lock_guard one_at_a_time(impl_->change_mutex);
+    return change({{name, value}}, false);
+}
+
+Config::SharedChanges Config::take_shared_changes() {
+    std::unique_lock lock(impl_->values_mutex);
+    return std::exchange(impl_->shared_changes, {});
+}
+
+Result<void> Config::change(const std::vector<std::pair<std::string, std::string>>& pairs, bool from_local) {
     std::vector<const Directive*> directives;
     for (const auto& [name, value] : pairs) {
         const Directive* directive = find_directive(name);
@@ -290,6 +312,10 @@ Result<void> Config::rewrite(const std::string& users) {
         });
     const auto written = replace_settings_file(impl_->file_path, fresh, config_has_secrets(fresh));
     if (!written) return failed(written.error());
+    std::unique_lock lock(impl_->values_mutex);
+    for (const Directive& directive : all_directives())
+        if (directive.is_shared)
+            impl_->shared_changes.written[std::string(directive.name)] = impl_->values[index_of(directive)];
     return {};
 }
 

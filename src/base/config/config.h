@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -107,6 +108,13 @@ class Config {
     /// All or none. The error is a whole CONFIG SET reply without the leading '-' (Redis' words).
     /// `from_local`: asked for by a client of this machine (for enable-protected-configs local).
     Result<void> set(const std::vector<std::pair<std::string, std::string>>& pairs, bool from_local = false);
+    /// As set(), for a value that comes from another node: take_shared_changes() doesn't report it.
+    Result<void> adopt(const std::string& name, const std::string& value);
+    struct SharedChanges {
+        std::map<std::string, std::string> set, written;  // the values by name, of set() and of rewrite()
+    };
+    /// Returns what has happened to the shared directives (Directive::is_shared) since the last call.
+    SharedChanges take_shared_changes();
     /// For what a command of its own changes (REPLICAOF), so that it's shown and written back: no hook is called.
     void note(std::string_view name, std::string value);
     /// Sets the limit that is in effect while maxmemory is 0 (base/memory/automatic_limit.h), and calls the hook of maxmemory.
@@ -122,6 +130,9 @@ class Config {
     const std::string& file_path() const;  // "" when started without one
 
   private:
+    /// The caller holds the mutex of set().
+    Result<void> change(const std::vector<std::pair<std::string, std::string>>& pairs, bool from_local);
+
     struct Impl;
     std::unique_ptr<Impl> impl_;
 };

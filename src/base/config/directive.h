@@ -63,7 +63,7 @@ struct Directive {
     bool is_secret = false;          // its value stays out of SLOWLOG, MONITOR, the log and world-readable files
     bool is_reread = false;          // names a file: setting the same again asks for its new content
     bool is_clipped = false;         // a number out of bounds becomes the nearest in bounds
-    bool is_shared = false;          // it acts where a command runs, so CONFIG SET passes it on to all nodes
+    bool is_shared = false;          // CONFIG SET changes it on all nodes of a cluster, and for good
     LiveField live_field;
 
     // For the table's rows: integer("hz", "10", 1, 500).clip().live(&LiveSettings::hz)

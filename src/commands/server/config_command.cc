@@ -81,17 +81,18 @@ bool prepare_set(NodeView& node, ClientState&, std::span<const std::string> word
     return true;
 }
 
-/// Sets the call's shared directives on the other nodes. Returns true if the reply follows their answers.
-bool set_on_peers(Call& call, bool may_wait) {
-    if (call.node.cluster() == nullptr) return false;
-    std::vector<std::string_view> words = {"config", "set"};
-    for (size_t i = 2; i < call.args.size(); i += 2) {
-        const Directive* const directive = find_directive(call.args[i]);
-        if (directive == nullptr || !directive->is_shared) continue;
-        words.push_back(call.args[i]);
-        words.push_back(call.args[i + 1]);
-    }
-    return words.size() > 2 && call.node.clients().run_on_peers(call.client, words, may_wait ? "+OK\r\n" : "");
+/// Returns true if the call changes the other nodes of a cluster too.
+bool sets_shared_directive(Call& call) {
+    for (size_t i = 2; call.node.cluster() != nullptr && i < call.args.size(); i += 2)
+        if (find_directive(call.args[i])->is_shared) return true;
+    return false;
+}
+
+/// The change goes ahead of any command on each link, so a node that answers has it. Returns true if the reply
+/// follows the answers.
+bool await_peers(Call& call, bool may_wait) {
+    constexpr std::string_view kAnyCommand[] = {"ping"};
+    return call.node.clients().run_on_peers(call.client, kAnyCommand, may_wait ? "+OK\r\n" : "");
 }
 
 void set(Call& call) {
@@ -103,7 +104,11 @@ void set(Call& call) {
     if (!done) return call.reply.error(done.error().message);
     // A node that is loading takes its base before it serves keys.
     const bool needs_base = !has_retained && retains_log(call) && !call.node.facts().persistence.loading;
-    if (set_on_peers(call, !needs_base && !call.client.in_multi)) return;
+    if (sets_shared_directive(call)) {
+        if (const auto committed = call.node.persistence().commit_users(); !committed)
+            return call.reply.error(committed.error().message);
+        if (await_peers(call, !needs_base && !call.client.in_multi)) return;
+    }
     if (!needs_base) return call.reply.ok();
     if (!call.client.in_multi) return await_first_base(call);
     if (call.node.facts().persistence.retained_since_s == 0)
@@ -129,8 +134,8 @@ void rewrite(Call& call) {
         return call.reply.error(done.error().message);
     }
     log_notice("CONFIG REWRITE executed with success.");
-    if (!users_have_a_file && call.node.cluster() != nullptr) {
-        call.node.users().mark_as_written();
+    if (call.node.cluster() != nullptr) {
+        if (!users_have_a_file) call.node.users().mark_as_written();
         if (const auto committed = call.node.persistence().commit_users(); !committed)
             return call.reply.error(committed.error().message);
     }
@@ -142,7 +147,7 @@ void help(Call& call) {
         "GET <pattern> [<pattern> ...]",
         "    Show the directives whose names match, with their values.",
         "SET <directive> <value> [<directive> <value> ...]",
-        "    Change directives until the next restart; either all change or none.",
+        "    Change directives; either all change or none.",
         "RESETSTAT",
         "    Set the counters that INFO shows back to zero.",
         "REWRITE",

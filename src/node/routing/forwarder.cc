@@ -386,6 +386,7 @@ bool Forwarder::run_on_peers(ClientCore& client, Args words, std::string_view re
     for (const Peer& peer : peers_.plans.topology().peers)
         if (peer.liveness == Liveness::alive) alive.push_back(peer.id);
     if (alive.empty()) return false;
+    peers_.metadata.send_changed_users();
     const ReplyTicket ticket =
         reply.empty() ? ReplyTicket() : ReplyTicket(client.replies, reserve_reply(client, reply));
     const auto missing = std::make_shared<size_t>(alive.size());

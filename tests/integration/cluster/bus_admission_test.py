@@ -93,7 +93,7 @@ class BusAdmission(unittest.TestCase):
         first, second = cluster.add(login=["old"]), cluster.add(login=["old"])
         cluster.wait_settled()
         first.call("CONFIG", "SET", "requirepass", "new")
-        first.login = ["new"]
+        first.login = second.login = ["new"]
         restart(cluster, second)
         # A node that is down misses ACL SETUSER, and can learn of it only over the bus.
         second.terminate()
@@ -102,6 +102,16 @@ class BusAdmission(unittest.TestCase):
         second.start().wait_ready()
         cluster.wait_settled()
         check_refused(cluster, NO_PASSWORD, login=["old"])
+
+    def test_a_first_password_reaches_a_member_that_was_down(self):
+        cluster = self.cluster().form(2)
+        first, second = cluster.nodes
+        second.terminate()
+        first.call("CONFIG", "SET", "requirepass", "pw")
+        first.login = second.login = ["pw"]
+        second.start().wait_ready()
+        cluster.wait_settled()
+        check_refused(cluster, NO_PASSWORD)
 
     def test_protected_mode_admits_only_this_machine(self):
         network = self.enterContext(Network())

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Configured passwords and users on a cluster whose users ACL commands have changed: the later change wins.
+"""Configured passwords and users on a cluster whose users or settings commands have changed: the later change wins.
 
 usage: configured_users_test.py TORC_SERVER [EARLIER_RELEASE]
 """
@@ -80,6 +80,38 @@ class ConfiguredUsers(unittest.TestCase):
         self.restart(first)
         self.check("typed", "typed", "typed")
         self.assertIn('The configured password of user "default" is ignored', first.log_text())
+
+    def setting(self, name):
+        return [node.call("CONFIG", "GET", name)[1].decode() for node in self.cluster.nodes]
+
+    def test_config_set_reaches_nodes_that_are_up_return_or_join(self):
+        first, second, absent = self.form(3, "requirepass old")
+        absent.kill()
+        first.call("CONFIG", "SET", "requirepass", "new", "maxmemory-policy", "allkeys-lru", "sentinel-password", "s")
+        self.assertEqual(accepted(second), ["new"])
+        second.kill()
+        self.cluster.restart([absent, second], kill=True)
+        self.add("requirepass old")
+        wait_for("all have the change", lambda: self.setting("maxmemory-policy") == ["allkeys-lru"] * 4)
+        self.check(*["new"] * 4)
+        self.assertEqual(self.setting("requirepass") + self.setting("sentinel-password"), ["new"] * 4 + ["s"] * 4)
+        self.assertIn("maxmemory-policy is not as this node's configuration has it", second.log_text())
+
+    def test_a_rewrite_on_another_node_is_no_edit_and_allows_one(self):
+        first, second = self.form(2, "requirepass old")
+        first.call("CONFIG", "SET", "requirepass", "new", "notify-keyspace-events", "Eg")
+        second.call("CONFIG", "REWRITE")
+        self.assertIn("requirepass new", second.config.read_text().replace('"', ""))
+        self.assertNotIn("user default", second.config.read_text())
+        first.call("CONFIG", "SET", "requirepass", "typed", "notify-keyspace-events", "Kl")
+        for text in (None, "requirepass old"):  # the rewritten file, and then the one from before
+            self.restart(second, text)
+            self.check("typed", "typed")
+            self.assertEqual(self.setting("notify-keyspace-events"), ["lK", "lK"])
+        self.restart(second, "requirepass new\nnotify-keyspace-events Ex")
+        self.check("typed", "new")
+        self.assertEqual(self.setting("notify-keyspace-events") + self.setting("requirepass"),
+                         ["lK", "xE", "typed", "new"])
 
     def test_config_set_and_rewrite(self):
         node, = self.form(1, "requirepass old")

@@ -49,6 +49,10 @@ uint64_t ReplicatedMap::digest() const {
 void ReplicatedMap::note(const std::string& name, std::optional<std::string> text) {
     const auto known = entries_.find(name);
     if (known != entries_.end() && known->second.text == text) return;
+    note_anew(name, std::move(text));
+}
+
+void ReplicatedMap::note_anew(const std::string& name, std::optional<std::string> text) {
     latest_ = std::max(latest_ + 1, now_us());
     ++changes_;
     const Entry entry{latest_, std::move(text)};
@@ -81,6 +85,11 @@ std::string ReplicatedMap::take_updates(bool with_digest) {
     return updates.empty() && !with_digest ? std::string() : encode(updates);
 }
 
+std::string ReplicatedMap::digest_only() const {
+    const std::lock_guard guard(mutex_);
+    return encode({});
+}
+
 std::string ReplicatedMap::all_if_changed(uint64_t& changes_seen) {
     const std::lock_guard guard(mutex_);
     gather();
@@ -88,7 +97,7 @@ std::string ReplicatedMap::all_if_changed(uint64_t& changes_seen) {
 }
 
 std::string ReplicatedMap::merge(std::string_view updates) {
-    const std::lock_guard guard(mutex_);
+    std::unique_lock lock(mutex_);
     gather();
     WireReader reader(updates);
     const uint64_t theirs = reader.u64();
@@ -99,7 +108,10 @@ std::string ReplicatedMap::merge(std::string_view updates) {
         if (reader.ok() && take(name, std::move(entry))) ++changes_;
     }
     merged();
-    return theirs == digest() ? std::string() : encode(entries_);
+    std::string answer = theirs == digest() ? std::string() : encode(entries_);
+    lock.unlock();
+    after_merge();
+    return answer;
 }
 
 bool ReplicatedMap::begin_store() {

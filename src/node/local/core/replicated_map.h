@@ -24,6 +24,14 @@ namespace torc {
 
 class ReplicatedMap {
   public:
+    struct Entry {
+        uint64_t stamp = 0;               // of the change: microseconds since 1970, and more than any before
+        std::optional<std::string> text;  // none: removed
+
+        auto operator<=>(const Entry&) const = default;
+    };
+    using Entries = std::map<std::string, Entry, std::less<>>;
+
     virtual ~ReplicatedMap() = default;
 
     /// Applies the map on disk. Call it once, after the configuration is loaded.
@@ -32,6 +40,8 @@ class ReplicatedMap {
     /// Returns the digest and the local changes since the last call. The result is empty if there are none,
     /// unless `with_digest` is set.
     std::string take_updates(bool with_digest);
+    /// Returns an update without changes, which a peer whose map differs answers.
+    std::string digest_only() const;
     /// Returns the whole map if it has changed since `changes_seen`, which is updated, and else nothing.
     std::string all_if_changed(uint64_t& changes_seen);
     /// Merges a peer's updates. Returns the answer, which is empty if both maps are now equal.
@@ -52,14 +62,6 @@ class ReplicatedMap {
     void store_last_changes();
 
   protected:
-    struct Entry {
-        uint64_t stamp = 0;               // of the change: microseconds since 1970, and more than any before
-        std::optional<std::string> text;  // none: removed
-
-        auto operator<=>(const Entry&) const = default;
-    };
-    using Entries = std::map<std::string, Entry, std::less<>>;
-
     /// `what` names the contents in messages, and `file` lies in `directory`. The references must outlive
     /// this.
     ReplicatedMap(std::string_view what, std::string_view file, Disk& disk, const Clock& clock,
@@ -84,12 +86,17 @@ class ReplicatedMap {
     virtual bool may_store() const { return true; }
 
     void note(const std::string& name, std::optional<std::string> text);
+    /// As note(), but the same text again counts as a change too.
+    void note_anew(const std::string& name, std::optional<std::string> text);
     /// Notes a change whose time is unknown. Any newer change on a peer wins over it.
     void note_older(const std::string& name, std::string text);
     const Entries& entries() const { return entries_; }
     uint64_t now_us() const { return static_cast<uint64_t>(clock_.wall_us()); }
 
-    /// Writes the unsaved changes. The caller doesn't hold the mutex.
+    // ---- without the mutex
+    /// Runs after merged(), for work that may wait for other locks.
+    virtual void after_merge() {}
+    /// Writes the unsaved changes.
     Result<void> write_changes();
 
     mutable std::mutex mutex_;

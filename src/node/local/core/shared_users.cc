@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "base/io/log.h"
 #include "cluster/paxos/cluster_file.h"
 #include "commands/acl/user_table.h"
+#include "commands/client_state.h"
+#include "commands/clients.h"
 
 namespace torc {
 namespace {
@@ -73,6 +76,11 @@ std::string after_removal(std::string_view configured, const std::string& curren
     return others.empty() ? "nopass" : others;
 }
 
+/// Returns true if `before` lets a client in that `after` doesn't.
+bool revokes(const std::string& before, const std::string& after) {
+    return after != "nopass" && (before == "nopass" || !hashes_without(before, after).empty());
+}
+
 /// Splits each line after its first one or two words.
 std::map<std::string, std::string> decode_users(std::string_view text, size_t name_words) {
     std::map<std::string, std::string> users;
@@ -87,17 +95,18 @@ std::map<std::string, std::string> decode_users(std::string_view text, size_t na
 }  // namespace shared_users_cc
 }  // namespace
 
-SharedUsers::SharedUsers(UserTable& users, Clients& clients, Disk& disk, const Clock& clock,
+SharedUsers::SharedUsers(UserTable& users, Config& config, Clients& clients, Disk& disk, const Clock& clock,
                          std::string directory)
-    : ReplicatedMap("users", kUsersFileName, disk, clock, directory, Readers::owner),
+    : ReplicatedMap("users and settings", kUsersFileName, disk, clock, directory, Readers::owner),
       users_(users),
       clients_(clients),
       disk_(disk),
-      directory_(std::move(directory)) {
+      directory_(std::move(directory)),
+      started_us_(now_us()),
+      settings_(config, {entries(), std::bind_front(&SharedUsers::note_anew, this), mutex_}) {
     users_.take_changed();  // configured users are not replicated
     users_.mark_as_read();
     configured_ = users_.configured().rules;
-    default_passwords_ = in_force(std::string(kDefaultUser))[kPasswords];
 }
 
 /// Without the file, as in the directory of an earlier release, nothing tells an edited password from one
@@ -108,6 +117,7 @@ void SharedUsers::read_from_disk() {
         stored_ = *text;
         const size_t gap = std::min(text->find("\n\n"), text->size());
         before_copy_ = shared_users_cc::decode_users(text->substr(gap), 2);
+        settings_.notice_edits(before_copy_);
         reconfigure(std::exchange(configured_, shared_users_cc::decode_users(text->substr(0, gap), 1)),
                     false);
         for (const auto& [name, entry] : entries())
@@ -117,6 +127,7 @@ void SharedUsers::read_from_disk() {
                     kConfiguredUsersFileName);
     }
     warn_of_ignored_passwords();
+    settings_.warn_of_ignored_values();
 }
 
 Result<void> SharedUsers::commit_with_configuration() {
@@ -126,12 +137,10 @@ Result<void> SharedUsers::commit_with_configuration() {
     {
         const std::lock_guard guard(mutex_);
         gather();
-        if (configured.rules != configured_) {
-            reconfigure(configured.rules, configured.was_written);
-            default_passwords_ = in_force(std::string(kDefaultUser))[kPasswords];
-        }
+        if (configured.rules != configured_) reconfigure(configured.rules, configured.was_written);
         text = configuration_text();
     }
+    settings_.apply();
     // The overrides are stored first. After a crash in between, the next start finds the same edits again.
     if (auto committed = commit(); !committed || text == stored_) return committed;
     const auto stored = store_cluster_file(disk_, directory_, kConfiguredUsersFileName, text, Readers::owner);
@@ -144,7 +153,8 @@ Result<void> SharedUsers::commit_with_configuration() {
 
 std::string SharedUsers::configuration_text() const {
     std::string text;
-    for (const Users* some : {&configured_, &before_copy_}) {
+    const Users settings = settings_.fingerprints();
+    for (const Users* some : {&configured_, &before_copy_, &settings}) {
         for (const auto& [name, rules] : *some) text += fmt::format("{} {}\n", name, rules);
         text += '\n';
     }
@@ -159,13 +169,46 @@ void SharedUsers::gather() {
         for (const Part part : {kPasswords, kPermissions})
             if (before[part] != after[part]) end_overrides(name, part);
         note(name, std::move(rules));
-        if (name == kDefaultUser) default_passwords_ = after[kPasswords];
     }
+    const SharedSettings::Texts set = settings_.gather();
+    if (const auto password = set.find("requirepass"); password != set.end())
+        share_password(password->second);
 }
 
-void SharedUsers::adopt(const std::string& name, const Entry& /*entry*/) {
+/// It counts as a change even if this node has that password already, because other nodes may not.
+void SharedUsers::share_password(std::string_view password) {
+    const std::string user(kDefaultUser);
+    users_.set_default_password(password);
+    end_overrides(user, kPasswords);
+    note_anew(user, users_.find(user)->describe());
+}
+
+/// A node that was down or cut off has gone on accepting a revoked password. Nothing tells which password a
+/// connection has used, so all that the user has opened since the change must log in again.
+void SharedUsers::close_late_logins(const std::string& user, const std::string& passwords_before,
+                                    uint64_t stamp) {
+    constexpr int64_t kUsualDelayMs = 1000;
+    if (!shared_users_cc::revokes(passwords_before, in_force(user)[kPasswords])) return;
+    const int64_t since_ms = stamp < started_us_ ? 0 : static_cast<int64_t>(stamp / 1000) + kUsualDelayMs;
+    std::vector<uint64_t> late;
+    clients_.for_each([&](ClientState& client) {
+        const std::lock_guard guard(client.names_mutex);
+        if (client.user == user && !client.origin_user && client.created_ms >= since_ms)
+            late.push_back(client.id);
+    });
+    for (const uint64_t id : late) clients_.kill(id);
+}
+
+void SharedUsers::adopt(const std::string& name, const Entry& entry) {
+    if (settings_.adopt(name)) return;
     const std::string user = name.substr(0, name.find(' '));
-    if (name == user) return apply(user);
+    if (name == user) {
+        const auto before = users_.find(user);
+        apply(user);
+        if (before != nullptr)
+            close_late_logins(user, shared_users_cc::parts_of(before->describe())[kPasswords], entry.stamp);
+        return;
+    }
     const Parts configured = shared_users_cc::parts_in(configured_, user);
     for (const Part part : {kPasswords, kPermissions})
         if (name == shared_users_cc::override_name(user, part, configured[part]) && entries().contains(user))
@@ -207,14 +250,11 @@ SharedUsers::Parts SharedUsers::in_force(const std::string& user) const {
 }
 
 void SharedUsers::apply(const std::string& user) {
-    Parts parts = in_force(user);
-    if (user == kDefaultUser && std::exchange(default_passwords_, parts[kPasswords]) == parts[kPasswords])
-        parts[kPasswords] = shared_users_cc::parts_of(users_.find(user)->describe())[kPasswords];
+    const Parts parts = in_force(user);
     std::optional<std::string> rules;
     if (!parts[kPermissions].empty()) rules = parts[kPasswords] + ' ' + parts[kPermissions];
     if (const auto why = users_.adopt(user, rules))
-        log_warning("This version can't parse a peer's rules for user \"{}\" and ignores them: {}", user,
-                    *why);
+        log_warning("This version can't parse a peer's rules for user {:?} and ignores them: {}", user, *why);
     if (!rules) close_connections_of(clients_, user);
 }
 
@@ -259,7 +299,7 @@ void SharedUsers::warn_of_ignored_passwords() const {
     for (const auto& [user, rules] : configured_)
         if (!hashes_without(parts_of(rules)[kPasswords], in_force(user)[kPasswords]).empty())
             log_warning(
-                "The configured password of user \"{}\" is ignored, because an ACL command has changed the "
+                "The configured password of user {:?} is ignored, because a command has changed the "
                 "user. To use it, set it with ACL SETUSER",
                 user);
 }

@@ -1,4 +1,5 @@
-// Replicates the changes of ACL SETUSER, DELUSER and LOAD to all nodes (replicated_map.h).
+// Replicates the changes of ACL SETUSER, DELUSER and LOAD, and of CONFIG SET requirepass, to all nodes
+// (replicated_map.h). The map also carries the shared directives (shared_settings.h).
 //
 // Configured users, including requirepass, are each node's own until one of these commands names them. From
 // then on the later change wins, separately for a user's passwords and its permissions:
@@ -22,6 +23,7 @@
 #include <string_view>
 
 #include "node/local/core/replicated_map.h"
+#include "node/local/core/shared_settings.h"
 
 namespace torc {
 
@@ -34,10 +36,11 @@ inline constexpr std::string_view kConfiguredUsersFileName = "cluster-configured
 class SharedUsers final : public ReplicatedMap {
   public:
     /// `users` must hold the configured users already. The references must outlive this.
-    SharedUsers(UserTable& users, Clients& clients, Disk& disk, const Clock& clock, std::string directory);
+    SharedUsers(UserTable& users, Config& config, Clients& clients, Disk& disk, const Clock& clock,
+                std::string directory);
 
     /// As commit(), and also stores the configured users. Call it after open(), and after a command has
-    /// changed users or written them to the configuration.
+    /// changed users or shared directives, or written them to the configuration.
     Result<void> commit_with_configuration();
 
   private:
@@ -49,8 +52,11 @@ class SharedUsers final : public ReplicatedMap {
     void gather() override;
     void adopt(const std::string& name, const Entry& entry) override;
     void read_from_disk() override;
+    void after_merge() override { settings_.apply(); }
 
     // ---- with the mutex held
+    void share_password(std::string_view password);
+    void close_late_logins(const std::string& user, const std::string& passwords_before, uint64_t stamp);
     Parts replicated(const std::string& user) const;
     std::optional<std::string> overriding(const std::string& user, Part part) const;
     Parts in_force(const std::string& user) const;
@@ -64,10 +70,9 @@ class SharedUsers final : public ReplicatedMap {
     Clients& clients_;
     Disk& disk_;
     const std::string directory_;
+    const uint64_t started_us_;
+    SharedSettings settings_;
     Users configured_;
-    /// Those of `default`, as last in force. Until they change, this node keeps what CONFIG SET has put in
-    /// their place.
-    std::string default_passwords_;
     Users before_copy_;        // by "USER PART": what the configuration had before the server wrote that part
     std::mutex stored_mutex_;  // taken before the map's mutexes
     std::string stored_;       // the file of configured users

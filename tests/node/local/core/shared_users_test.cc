@@ -2,7 +2,9 @@
 
 #include <gmock/gmock.h>
 
+#include "base/config/config.h"
 #include "commands/acl/user_table.h"
+#include "commands/clients.h"
 #include "commands/node_view.h"
 #include "node/local/clients/client_registry.h"
 #include "tests/node/cluster_fixture.h"
@@ -16,12 +18,13 @@ using testing::Not;
 /// A node's users, and its book.
 struct Place {
     Place(Clients& clients, Disk& disk, const Clock& clock, std::string directory,
-          std::string_view requirepass)
-        : book(configure(requirepass), clients, disk, clock, std::move(directory)) {
+          std::string_view requirepass, const std::string& policy)
+        : book(configure(requirepass, policy), config, clients, disk, clock, std::move(directory)) {
         EXPECT_TRUE(book.open());
         EXPECT_TRUE(book.commit_with_configuration());
     }
-    UserTable& configure(std::string_view requirepass) {
+    UserTable& configure(std::string_view requirepass, const std::string& policy) {
+        EXPECT_TRUE(config.load({"--requirepass", std::string(requirepass), "--maxmemory-policy", policy}));
         users.set_default_password(requirepass);
         return users;
     }
@@ -35,11 +38,17 @@ struct Place {
     void set(std::string_view name, const std::vector<std::string>& words) {
         EXPECT_FALSE(users.set(name, words));
     }
+    void config_set(const std::string& name, const std::string& value) {
+        EXPECT_TRUE(config.set({{name, value}}));
+        EXPECT_TRUE(book.commit_with_configuration());
+    }
+    std::string policy() const { return config.text("maxmemory-policy"); }
     std::string rules(std::string_view name) const {
         const auto found = users.find(name);
         return found == nullptr ? "none" : found->describe();
     }
 
+    Config config;
     UserTable users;
     SharedUsers book;
 };
@@ -50,14 +59,16 @@ class SharedUsersTest : public ClusterFixture {
         start_node();
         for (const char* name : {"a", "b", "c"}) places.push_back(place(name));
     }
-    std::unique_ptr<Place> place(const std::string& name, std::string_view requirepass = "") {
+    std::unique_ptr<Place> place(const std::string& name, std::string_view requirepass = "",
+                                 const std::string& policy = "noeviction") {
         EXPECT_TRUE(disk->make_directory(name));
-        return std::make_unique<Place>(node->view().clients(), *disk, clock, name, requirepass);
+        return std::make_unique<Place>(node->view().clients(), *disk, clock, name, requirepass, policy);
     }
-    void restart(std::unique_ptr<Place>& one, const std::string& name, std::string_view requirepass) {
+    void restart(std::unique_ptr<Place>& one, const std::string& name, std::string_view requirepass,
+                 const std::string& policy = "noeviction") {
         EXPECT_TRUE(one->book.commit_with_configuration());
         clock.advance_ms(1);
-        one = place(name, requirepass);
+        one = place(name, requirepass, policy);
         clock.advance_ms(1);
     }
     /// Until nobody has anything to say.
@@ -122,17 +133,100 @@ TEST_F(SharedUsersTest, TheFileFromBeforeARewriteUndoesNoCommand) {
     EXPECT_EQ(places[0]->passwords(), "c") << "a real edit still wins";
 }
 
-TEST_F(SharedUsersTest, APasswordOfConfigSetOutlastsAChangeOfPermissions) {
+TEST_F(SharedUsersTest, ConfigSetRequirepassReachesAllAndOutlastsTheOldFile) {
+    auto one = place("one", "a"), two = place("two", "a");
+    one->config_set("requirepass", "b");
+    talk(*two, *one);
+    restart(one, "one", "a");
+    restart(two, "two", "a");
+    for (const Place* node : {one.get(), two.get()}) {
+        EXPECT_EQ(node->passwords(), "b");
+        EXPECT_EQ(node->config.text("requirepass"), "b");
+    }
+}
+
+TEST_F(SharedUsersTest, OfConfigSetAndAclSetuserTheLaterWinsAlsoAfterARestart) {
+    auto one = place("one", "a"), two = place("two", "a");
+    one->config_set("requirepass", "b");
+    one->set(kDefaultUser, {"resetpass", ">c"});
+    talk(*one, *two);
+    restart(two, "two", "a");
+    EXPECT_EQ(two->passwords(), "c");
+    two->config_set("requirepass", "b");
+    talk(*two, *one);
+    EXPECT_EQ(one->passwords(), "b");
+}
+
+TEST_F(SharedUsersTest, ConfigSetOfTheValueThatANodeHasEndsTheEditsOfOthers) {
+    auto one = place("one", "a"), two = place("two", "a");
+    one->config_set("requirepass", "a");
+    one->config_set("maxmemory-policy", "noeviction");
+    restart(two, "two", "b", "allkeys-lru");
+    talk(*one, *two);
+    EXPECT_EQ(two->passwords() + two->policy(), "ballkeys-lru");
+    one->config_set("requirepass", "a");
+    one->config_set("maxmemory-policy", "noeviction");
+    talk(*one, *two);
+    EXPECT_EQ(two->passwords() + two->policy(), "anoeviction");
+}
+
+TEST_F(SharedUsersTest, OnlySharedDirectivesTravelAndTheirHooksRun) {
     Place &a = *places[0], &b = *places[1];
-    a.users.set_default_password("c");
-    b.set(kDefaultUser, {"-keys"});
-    talk(b, a);
-    EXPECT_EQ(a.passwords(), "c");
-    EXPECT_THAT(a.rules(kDefaultUser), testing::HasSubstr("-keys"));
-    clock.advance_ms(1);
-    b.set(kDefaultUser, {">b"});
-    talk(b, a);
-    EXPECT_EQ(a.passwords(), "b");
+    int calls = 0;
+    b.config.on_change("maxmemory-policy", [&]() -> Result<void> {
+        ++calls;
+        return {};
+    });
+    a.config_set("MAXMEMORY-POLICY", "AllKeys-LRU");
+    a.config_set("hash-max-ziplist-value", "1kb");
+    a.config_set("timeout", "7");
+    talk(a, b);
+    EXPECT_EQ(b.policy(), "allkeys-lru");
+    EXPECT_EQ(calls, 1);
+    EXPECT_EQ(b.config.live.hash_listpack_value_bytes, 1024);
+    EXPECT_EQ(b.config.text("timeout"), "0");
+    EXPECT_EQ(b.book.take_updates(false), "") << "what a node adopts is no change of its own";
+}
+
+TEST_F(SharedUsersTest, AnEditedDirectiveHoldsOnEachNodeThatHasItAlsoOnANewOne) {
+    Place& b = *places[1];
+    b.config_set("maxmemory-policy", "allkeys-lru");
+    talk(b, *places[0]);
+    restart(places[0], "a", "", "volatile-ttl");
+    talk(b, *places[0]);
+    EXPECT_EQ(places[0]->policy(), "volatile-ttl");
+    EXPECT_EQ(b.policy(), "allkeys-lru");
+    restart(places[0], "a", "", "volatile-ttl");
+    EXPECT_EQ(places[0]->policy(), "volatile-ttl");
+
+    const auto edited = place("edited", "", "volatile-ttl"), other = place("other", "", "allkeys-lfu");
+    talk(*edited, b), talk(*other, b);
+    EXPECT_EQ(edited->policy(), "volatile-ttl");
+    EXPECT_EQ(other->policy(), "allkeys-lru");
+}
+
+TEST_F(SharedUsersTest, ANodeThatHearsLateOfARevocationClosesTheConnectionsSince) {
+    Place &a = *places[0], &b = *places[1];
+    const auto open_connections = [&] {
+        int count = 0;
+        node->view().clients().for_each([&](ClientState& client) { count += client.close_asap ? 0 : 1; });
+        return count;
+    };
+    pass_ms(10);
+    connect()("PING");
+    a.config_set("requirepass", "a");
+    pass_ms(2000);
+    connect()("PING");
+    const int before = open_connections();
+    talk(a, b);
+    EXPECT_EQ(open_connections(), before - 1);
+
+    a.set(kDefaultUser, {">b"});
+    EXPECT_TRUE(a.book.commit_with_configuration());
+    pass_ms(2000);
+    connect()("PING");
+    talk(a, b);
+    EXPECT_EQ(open_connections(), before) << "a further password revokes none";
 }
 
 TEST_F(SharedUsersTest, TheBookOutlivesTheProcess) {
@@ -214,6 +308,18 @@ TEST_F(SharedUsersTest, NodesTellEachOtherWithoutWaitingForATick) {
     std::erase_if(sent, [](const Sent& one) { return one.kind != BusKind::users; });
     ASSERT_EQ(sent.size(), 1u);
     EXPECT_NE(sent[0].body.find("ann"), std::string::npos);
+}
+
+TEST_F(SharedUsersTest, ConfigSetRepliesOnceTheLiveNodesHaveTheChange) {
+    stop_cluster();
+    start_cluster({kB});
+    (void)all_sent_to(kB);
+    EXPECT_EQ(connect()("CONFIG SET requirepass tiger"), "");
+    const auto sent = all_sent_to(kB);
+    const auto change = std::ranges::find(sent, BusKind::users, &Sent::kind);
+    const auto question = std::ranges::find(sent, BusKind::forward, &Sent::kind);
+    ASSERT_TRUE(change < question && question != sent.end());
+    EXPECT_THAT(change->body, testing::HasSubstr("requirepass"));
 }
 
 }  // namespace
