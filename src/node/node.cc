@@ -363,6 +363,8 @@ void Node::count_rejected_connection() {
 // ---- opening and loading the directory
 
 Result<void> Node::open() {
+    keep_applied(core_->config, {"hide-user-data-from-log"},
+                 [this] { hide_user_data_from_log(core_->config.text("hide-user-data-from-log") == "yes"); });
     if (core_->config.live.cluster_enabled.load()) {
         parts_->clock_file = std::make_unique<ClockFile>(core_->environment.disk, core_->environment.clock,
                                                          core_->config.text("dir"));

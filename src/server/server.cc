@@ -15,6 +15,7 @@
 #include "base/io/disk.h"
 #include "base/io/file_cache.h"
 #include "base/io/log.h"
+#include "base/io/source_address.h"
 #include "base/io/thread_scheduling.h"
 #include "base/random/secure_random.h"
 #include "base/text/split.h"
@@ -144,6 +145,9 @@ Result<void> Server::open() {
     // run() hears of a signal, so the files and sockets that are taken until then are given back.
     if (auto started = signals_.start([this](int signal) { on_signal(signal); }); !started) return started;
     fit_open_files();
+    const auto choose_source_address = [this] { return set_source_address(config_.text("bind-source-addr")); };
+    if (auto chosen = choose_source_address(); !chosen) return chosen;
+    config_.on_change("bind-source-addr", choose_source_address);
     node_ = std::make_unique<Node>(
         config_, Node::Environment{disk_, system_clock(), secure_random_seed(), [this] { request_stop(); },
                                    allocator_use, [this] { leave(); }});

@@ -19,6 +19,7 @@
 #include "base/config/module_lines.h"
 #include "base/config/plain_text.h"
 #include "base/config/settings_file.h"
+#include "base/config/unkept_promises.h"
 #include "base/io/disk.h"
 #include "base/io/log.h"
 #include "base/memory/allocator.h"
@@ -155,6 +156,7 @@ Result<void> Config::load(const std::vector<std::string>& argv) {
         for (const ConfigLine& line : lines)
             if (auto taken = impl_->take(line, seen, live); !taken) return taken;
     }
+    if (const auto unkept = find_unkept_promise(*this)) return fail(ErrorKind::invalid, unkept->why);
     return {};
 }
 
@@ -245,6 +247,10 @@ Result<void> Config::change(const std::vector<std::pair<std::string, std::string
         if (!value) return refuse(pairs[i].first, value.error().message);
         accepted.push_back(std::move(*value));
     }
+    std::vector<std::pair<std::string, std::string>> changes;
+    changes.reserve(pairs.size());
+    for (size_t i = 0; i < pairs.size(); ++i) changes.emplace_back(directives[i]->name, accepted[i]);
+    if (const auto unkept = find_unkept_promise(*this, changes)) return refuse(unkept->directive, unkept->why);
 
     std::vector<std::string> before;
     for (size_t i = 0; i < pairs.size(); ++i) {

@@ -5,9 +5,11 @@
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
+#include <atomic>
 #include <memory>
 
 #include "base/io/log_file_sink.h"
+#include "base/text/redaction.h"
 
 namespace torc {
 namespace {
@@ -16,6 +18,7 @@ constexpr size_t kQueuedLines = 2048;  // each takes 400 bytes of memory from th
 constexpr size_t kMaxLogLineBytes = 8192;  // so that the queue is bounded in bytes too
 
 std::shared_ptr<LogFileSink> file_sink;
+std::atomic<bool> hides_user_data{false};
 
 spdlog::level::level_enum spdlog_level(LogLevel level) {
     switch (level) {
@@ -138,7 +141,13 @@ bool log_enabled(LogLevel level) {
 void set_log_level(LogLevel level) {
     spdlog::default_logger_raw()->set_level(spdlog_level(level));
 }
+void hide_user_data_from_log(bool hides) {
+    hides_user_data = hides;
+}
 void log_line(LogLevel level, std::string_view line) {
+    log_verbatim(level, hides_user_data ? without_quotations(line) : line);
+}
+void log_verbatim(LogLevel level, std::string_view line) {
     const std::string safe = as_one_log_line(line);
     try {
         spdlog::default_logger_raw()->log(spdlog_level(level),

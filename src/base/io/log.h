@@ -38,7 +38,12 @@ void drain_log();
 /// True when lines of this level are kept; callers may skip costly arguments.
 bool log_enabled(LogLevel level);
 void set_log_level(LogLevel level);
+/// Sets hide-user-data-from-log. It hides what a line has in quotes (base/text/redaction.h), so quote each key,
+/// value and user name with {:?}, also in an error that may end up here.
+void hide_user_data_from_log(bool hides);
 void log_line(LogLevel level, std::string_view line);
+/// For a line that a user has asked to have logged: nothing in it is hidden.
+void log_verbatim(LogLevel level, std::string_view line);
 
 template <class... Args>
 void log_at(LogLevel level, fmt::format_string<Args...> format, Args&&... args) {

@@ -65,7 +65,7 @@ void error(Call& call) {
 }
 
 void log(Call& call) {
-    log_warning("DEBUG LOG: {}", call.args[2]);
+    log_verbatim(LogLevel::warning, fmt::format("DEBUG LOG: {}", call.args[2]));
     call.reply.ok();
 }
 

@@ -41,14 +41,17 @@ struct ImportRefusals {
     static constexpr uint64_t kMaxLogged = 100;
 
     void note(std::string_view text) {
-        const bool is_harmless = std::ranges::any_of(
-            kErrorsOfRedisToo, [text](std::string_view error) { return text.starts_with(error); });
+        const bool is_harmless =
+            !is_strict && std::ranges::any_of(kErrorsOfRedisToo, [text](std::string_view error) {
+                return text.starts_with(error);
+            });
         if (!is_harmless && ++losses == 1) first_loss = text;
         if (++all > kMaxLogged) return;
         log_warning("{}: {}", is_harmless ? "A logged command failed and is skipped, as in Redis" : "Refused",
                     text);
     }
 
+    bool is_strict = false;  // propagation-error-behavior panic
     uint64_t all = 0, losses = 0;
     std::string first_loss;
 };
@@ -65,6 +68,7 @@ Result<void> load_files(Node& node, CommandPipe& pipe, const ChosenFiles& files)
     const int64_t began_ns = system_clock().monotonic_ns();
     int64_t said_ns = began_ns;
     ImportRefusals refusals;
+    refusals.is_strict = node.config().text("propagation-error-behavior") == "panic";
     pipe.on_refusal([&refusals](std::string_view text) { refusals.note(text); });
     RedisImport import(pipe, [&said_ns](double part) {
         const int64_t now_ns = system_clock().monotonic_ns();

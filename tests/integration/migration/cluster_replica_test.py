@@ -327,7 +327,7 @@ class Stream(ReplicaCase):
             self.assertIn(f"cmdstat_{name}", used)
 
     def test_a_broken_link_resumes_and_an_unused_stream_ends(self):
-        self.form(1, "--min-replicas-to-write", "2", "--repl-backlog-ttl", "3")
+        self.form(1, "--repl-backlog-ttl", "3")
         node = self.nodes[0]
         self.fill()
         redis = self.replica(node)

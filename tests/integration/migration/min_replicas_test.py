@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""min-replicas-to-write and min-replicas-max-lag on a single server, beside a redis-server with the same settings.
+"""min-replicas-to-write and min-replicas-max-lag on a single server beside a redis-server, and on a cluster.
 
     min_replicas_test.py TORC_SERVER
 """
@@ -10,6 +10,7 @@ import sys
 import unittest
 
 from harness.client import ErrorReply
+from harness.cluster import Cluster
 from harness.node import Node, Workplace
 from harness.wait import wait_for
 
@@ -26,6 +27,11 @@ COMMANDS = [
 def outcomes(node):
     with node.client() as client:
         return [reply.code if isinstance(reply, ErrorReply) else reply for reply in client.pipeline(COMMANDS)]
+
+
+def takes_writes(node):
+    with node.client() as client:
+        return client.pipeline([["DEL", "a"]]) == [0]
 
 
 def wait_for_good_replicas(node, count):
@@ -48,10 +54,37 @@ class MinReplicas(unittest.TestCase):
         wait_for_good_replicas(primary, 1)
         return replica
 
-    def test_a_server_that_never_had_a_replica_takes_writes(self):
+    def test_writes_need_a_replica_from_the_start_and_after_a_restart(self):
         subprocess.run(["redis-cli", "-p", str(self.torc.port), "--rdb", os.path.join(self.root, "copy.rdb")],
                        check=True, capture_output=True)
-        self.assertEqual(self.torc.call("SET", "a", "1"), b"OK")
+        refused = outcomes(self.start("redis-server", "redis", *OPTIONS))
+        self.assertEqual(outcomes(self.torc), refused)
+        replica = self.add_replica(self.torc)
+        self.assertEqual(self.torc.call("SET", "b", "1"), b"OK")
+        replica.kill()
+        self.torc.kill()
+        self.assertEqual(outcomes(self.torc.start().wait_ready()), refused)
+
+    def test_the_first_start_loads_the_files_of_redis(self):
+        redis = self.start("redis-server", "old", "--appendonly", "yes")
+        redis.call("RPUSH", "a", "1")
+        redis.terminate()
+        torc = self.start(SERVER, "old", "--appendonly", "yes", *OPTIONS)
+        self.assertEqual(torc.call("LRANGE", "a", 0, -1), [b"1"])
+
+    def test_a_cluster_counts_the_other_nodes_that_hold_the_key(self):
+        cluster = Cluster(SERVER, self.root, ["--min-replicas-to-write", "2"])
+        self.stack.callback(cluster.stop)
+        first, second, third = cluster.form(3).nodes
+        refused = outcomes(self.start("redis-server", "redis", *OPTIONS))
+        self.assertNotIn("NOREPLICAS", outcomes(first))
+        first.call("DEL", "a")
+        third.terminate()
+        for node in (first, second):
+            wait_for("it misses the node", lambda: not takes_writes(node))
+            self.assertEqual(outcomes(node), refused)
+        first.call("CONFIG", "SET", "min-replicas-to-write", "1")
+        self.assertEqual(second.call("SET", "a", "1"), b"OK")
 
     def test_a_lagging_replica_stops_the_same_commands_as_in_redis(self):
         redis = self.start("redis-server", "redis", *OPTIONS)

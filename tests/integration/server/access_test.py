@@ -12,6 +12,7 @@ import sys
 import tempfile
 import unittest
 
+from harness.client import ErrorReply
 from harness.node import Node
 from harness.ports import free_port
 from harness.wait import wait_for
@@ -24,6 +25,12 @@ HEALTH = b"GET /health HTTP/1.1\r\nHost: x\r\n\r\n"
 
 def mode(path):
     return oct(os.stat(path).st_mode & 0o777)
+
+
+def write_append_only_file(node, commands):
+    os.makedirs(node.directory, exist_ok=True)
+    pathlib.Path(node.directory, "appendonly.aof").write_text("".join(
+        f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words) for words in commands))
 
 
 class Access(unittest.TestCase):
@@ -56,6 +63,45 @@ class Access(unittest.TestCase):
             self.assertIn("MIGRATE", shown)
             self.assertNotIn(SECRET, shown)
         self.assertIn("cluster-secret", logged)
+
+    def test_the_log_hides_user_data_if_it_is_asked_to(self):
+        commands = [("SET", SECRET, "v"), ("LPUSH", SECRET, "v"), ("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM"),
+                    ("XREADGROUP", "GROUP", f"it's {SECRET}", "c", "STREAMS", "s", ">")]
+        for hides in ("no", "yes"):
+            node = Node(SERVER, self.root, hides, ["--appendonly", "yes", "--hide-user-data-from-log", hides])
+            write_append_only_file(node, commands)
+            with node:
+                node.call("EVAL", """redis.log(redis.LOG_WARNING, '{"from": "a script"}')""", 0)
+                node.terminate()
+            self.assertEqual(node.log_text().count("A logged command failed"), 2)
+            self.assertEqual(node.log_text().count(SECRET), 0 if hides == "yes" else 2)
+            self.assertIn('{"from": "a script"}', node.log_text())
+
+    def test_no_change_is_skipped_under_propagation_error_behavior_panic(self):
+        options = ["--appendonly", "yes", "--propagation-error-behavior", "panic"]
+        node = Node(SERVER, self.root, "importer", options)
+        write_append_only_file(node, [("SET", "a", "v"), ("LPUSH", "a", "v")])
+        self.addCleanup(node.kill)
+        self.assertFalse(node.start().comes_up("DBSIZE"))
+        self.assertIn("WRONGTYPE", node.log_text())
+        server = self.start(*options)
+        self.assertRaisesRegex(ErrorReply, "propagation-error-behavior", server.call, "REPLICAOF", *node.address)
+        self.assertEqual(server.info("replication")["role"], "master")
+
+    def test_connections_to_a_primary_and_to_nodes_come_from_bind_source_addr(self):
+        primary = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        seed = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        options = ["--bind-source-addr", "127.0.0.9"]
+        replica = self.start(*options, "--replicaof", *primary.getsockname(), "--replica-announced", "no")
+        self.enterContext(Node(SERVER, self.root, "joiner", [
+            *options, "--cluster-enabled", "yes", "--cluster-seeds", "%s:%d" % seed.getsockname()]))
+        for listener in (primary, seed):
+            listener.settimeout(20)
+            connection, (host, _) = listener.accept()
+            connection.close()
+            self.assertEqual(host, "127.0.0.9")
+        self.assertEqual(replica.info("replication")["replica_announced"], "0")
+        self.assertRaisesRegex(ErrorReply, "an IP address", replica.call, "CONFIG", "SET", "bind-source-addr", "x y")
 
     def test_a_mistake_in_the_configuration_shows_no_secret(self):
         config = self.root / "torc.conf"

@@ -146,10 +146,9 @@ class ServerTest(TextServerCase):
         self.start("--activedefrag", "no", "--dbfilename", "other.rdb")
         self.stop()
         self.assertNotIn("no effect", self.log_text())
-        self.start("--activedefrag", "yes", "--min-slaves-to-write", "1")
+        self.start("--activedefrag", "yes")
         self.stop()
         self.assertEqual(self.log_text().count("no effect in Torc: activedefrag\n"), 1)
-        self.assertIn("min-replicas-to-write is NOT enforced", self.log_text())
 
     def test_users_and_renamed_commands_of_file_and_command_line_add_up(self):
         path = os.path.join(self.root, "torc.conf")

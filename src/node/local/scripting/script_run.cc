@@ -27,6 +27,7 @@
 #include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/dispatch.h"
 #include "node/local/dispatch/gates.h"
+#include "node/local/dispatch/min_replicas.h"
 #include "node/local/dispatch/optimistic_script.h"
 #include "node/local/dispatch/script_retry.h"
 #include "node/local/dispatch/workspace_run.h"
@@ -50,7 +51,7 @@ const CommandSpec* find_spec(const NodeCore& node, Args words) {
 
 void log_of_script(int level, std::string_view text) {
     constexpr LogLevel kLevels[] = {LogLevel::debug, LogLevel::verbose, LogLevel::notice, LogLevel::warning};
-    log_at(kLevels[level], "script: {}", text);
+    if (log_enabled(kLevels[level])) log_verbatim(kLevels[level], fmt::format("script: {}", text));
 }
 
 ScriptRun::ScriptRun(NodeCore& node, ClientCore& client, const Terms& terms)
@@ -58,7 +59,7 @@ ScriptRun::ScriptRun(NodeCore& node, ClientCore& client, const Terms& terms)
       client_(client),
       terms_(terms),
       began_ns_(node.environment.clock.monotonic_ns()),
-      lacks_replicas_(node.followers.lacks_replicas()) {}
+      lacks_replicas_(script_lacks_replicas(client.worker)) {}
 
 void ScriptRun::run(ClientCore& client, Call& call, const Terms& terms,
                     const std::function<void(ScriptHost&, ReplyWriter&)>& body) {
