@@ -14,6 +14,7 @@
 #include <memory>
 
 #include "base/check.h"
+#include "base/io/source_address.h"
 #include "client/name_lookup.h"
 
 namespace torc {
@@ -73,7 +74,8 @@ Result<ServerSocket> ServerSocket::connect(const std::string& host, const std::s
     int error = 0;
     for (const addrinfo* one = *found; one != nullptr; one = one->ai_next) {
         const int fd = ::socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        error = fd < 0 || ::connect(fd, one->ai_addr, one->ai_addrlen) != 0 ? errno : 0;
+        error = fd < 0 || !bind_to_source_address(fd) ? errno : 0;
+        if (error == 0 && ::connect(fd, one->ai_addr, one->ai_addrlen) != 0) error = errno;
         ServerSocket socket(OwnedFd{fd});
         socket.alarm_ = options.alarm;
         socket.timeout_ = options.timeout;

@@ -231,6 +231,7 @@ void Coordinator::on_link_up(BusLink& socket) {
     if (!socket.dialled()) return peers_.sources.on_link_up(link);
     peers_.fencing.announce_all_fences(link);
     peers_.grantor.on_link_up(link);
+    peers_.metadata.on_link_up(link);
     peers_.scripts.on_link_up(link);
     peers_.events.on_link_up(link);
     peers_.invalidations.on_link_up(link);

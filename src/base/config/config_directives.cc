@@ -152,7 +152,7 @@ constexpr Directive kDirectives[] = {
     integer("max-new-connections-per-cycle", "10", 1, 1000).no_effect().hide(),
     integer("max-new-tls-connections-per-cycle", "1", 1, 1000).no_effect().hide(),
     integer("socket-mark-id", "0", 0, 4294967295).fixed().no_effect(),
-    text("bind-source-addr", "").no_effect(),
+    text("bind-source-addr", ""),
     integer("http-port", "0", 0, 65535).fixed(),
     words("http-bind", "127.0.0.1 -::1").fixed(),
     // ---- Process
@@ -197,7 +197,7 @@ constexpr Directive kDirectives[] = {
     memory("loading-process-events-interval-bytes", "524288", 1024, kMaxInt).no_effect().hide(),
     integer("rdb-key-save-delay", "0", kMinInt, kMaxInt).no_effect().hide(),
     integer("key-load-delay", "0", kMinInt, kMaxInt).no_effect().hide(),
-    yes_no("hide-user-data-from-log", "no").no_effect().hide(),
+    yes_no("hide-user-data-from-log", "no").share(),
     // ---- Data
     path("dir", "./").protect().fixed(),
     integer("databases", "16", 1, kMaxInt).fixed().live(&LiveSettings::databases),
@@ -215,7 +215,7 @@ constexpr Directive kDirectives[] = {
     integer("bgsave-keep", "0", 0, kMaxInt),
     // ---- Memory
     memory("maxmemory", "0", 0, kMax).live(&LiveSettings::configured_maxmemory_bytes),
-    choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy),
+    choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy).share(),
     integer("maxmemory-samples", "5", 1, kMaxInt).live(&LiveSettings::maxmemory_samples),
     integer("maxmemory-eviction-tenacity", "10", 0, 100).no_effect(),
     number(Kind::memory_or_percent, "maxmemory-clients", "0", 0, kMax).live(&LiveSettings::maxmemory_clients),
@@ -239,10 +239,10 @@ constexpr Directive kDirectives[] = {
     row(Kind::output_limits, "client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
     memory("client-query-buffer-limit", "1073741824", 1 << 20, kMax).live(&LiveSettings::client_query_buffer_limit_bytes),
     memory("proto-max-bulk-len", "536870912", 1 << 20, kMax).live(&LiveSettings::proto_max_bulk_bytes).share(),
-    row(Kind::keyspace_events, "notify-keyspace-events", ""),
+    row(Kind::keyspace_events, "notify-keyspace-events", "").share(),
     integer("tracking-table-max-keys", "1000000", 0, kMax),
     // ---- Security
-    text("requirepass", "").secret(),
+    text("requirepass", "").secret().share(),
     choice("enable-debug-command", "no", kWho).fixed(),
     choice("enable-protected-configs", "no", kWho).fixed(),
     choice("enable-module-command", "no", kWho).fixed().no_effect(),
@@ -250,7 +250,7 @@ constexpr Directive kDirectives[] = {
     text("aclfile", "").fixed(),
     row(Kind::users, "user", "").secret().fixed(),
     row(Kind::users, "rename-command", "").secret().fixed().hide(),
-    choice("acl-pubsub-default", "resetchannels", kAclPubsub),
+    choice("acl-pubsub-default", "resetchannels", kAclPubsub).share(),
     choice("sanitize-dump-payload", "no", kSanitize).no_effect(),
     // ---- Observability
     text("availability-zone", ""),
@@ -296,11 +296,11 @@ constexpr Directive kDirectives[] = {
     yes_no("replica-lazy-flush", "no").alias("slave-lazy-flush").no_effect(),
     yes_no("replica-ignore-disk-write-errors", "no").no_effect(),
     integer("replica-priority", "100", 0, kMaxInt).alias("slave-priority"),
-    yes_no("replica-announced", "yes").no_effect(),
+    yes_no("replica-announced", "yes"),
     text("replica-announce-ip", "").alias("slave-announce-ip"),
     integer("replica-announce-port", "0", 0, 65535).alias("slave-announce-port"),
-    integer("min-replicas-to-write", "0", 0, kMaxInt).alias("min-slaves-to-write").live(&LiveSettings::min_replicas_to_write),
-    integer("min-replicas-max-lag", "10", 0, kMaxInt).alias("min-slaves-max-lag").live(&LiveSettings::min_replicas_max_lag_seconds),
+    integer("min-replicas-to-write", "0", 0, kMaxInt).alias("min-slaves-to-write").live(&LiveSettings::min_replicas_to_write).share(),
+    integer("min-replicas-max-lag", "10", 0, kMaxInt).alias("min-slaves-max-lag").live(&LiveSettings::min_replicas_max_lag_seconds).share(),
     yes_no("repl-diskless-sync", "yes").no_effect(),
     integer("repl-diskless-sync-delay", "5", 0, kMaxInt).no_effect(),
     integer("repl-diskless-sync-max-replicas", "0", 0, kMaxInt).no_effect(),
@@ -313,7 +313,7 @@ constexpr Directive kDirectives[] = {
     memory("repl-backlog-size", "1048576", 1, kMax),
     memory("replica-full-sync-buffer-limit", "0", 0, kMax).no_effect().hide(),
     integer("repl-backlog-ttl", "3600", 0, kMax),
-    choice("propagation-error-behavior", "ignore", kPropagationErrors).no_effect(),
+    choice("propagation-error-behavior", "ignore", kPropagationErrors),
     // ---- Cluster
     yes_no("cluster-enabled", "no").fixed().live(&LiveSettings::cluster_enabled),
     text("cluster-seeds", "").fixed(),
@@ -371,7 +371,7 @@ constexpr Directive kDirectives[] = {
     // ---- Sentinel
     integer("sentinel-port", "0", 0, 65535).fixed(),
     text("sentinel-master-name", "mymaster").fixed(),
-    text("sentinel-password", "").secret(),
+    text("sentinel-password", "").secret().share(),
     integer("sentinel-announce-port", "0", 0, 65535).fixed(),
     // ---- Encodings and scripts
     integer("hash-max-listpack-entries", "512", 0, kMax).alias("hash-max-ziplist-entries").live(&LiveSettings::hash_listpack_entries).share(),

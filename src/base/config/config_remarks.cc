@@ -21,13 +21,6 @@ std::vector<std::string> config_remarks(const Config& config) {
                         config.file_path()));
     if (!idle.empty())
         remarks.push_back(fmt::format("These directives have no effect in Torc: {}", fmt::join(idle, ", ")));
-    if (config.text("min-replicas-to-write") != "0" && config.text("min-replicas-max-lag") != "0")
-        remarks.emplace_back(
-            config.live.cluster_enabled.load()
-                ? "min-replicas-to-write is NOT enforced on a cluster, where write-consistency and "
-                  "sloppy-quorum "
-                  "decide how many copies a write needs"
-                : "min-replicas-to-write is NOT enforced until the first replica has connected");
     if (config.text("save").empty() && !config.was_given("appendonly"))
         remarks.emplace_back(
             "save \"\" does not turn persistence off: unlike Redis, Torc keeps a log of all writes by "

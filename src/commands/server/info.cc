@@ -321,7 +321,7 @@ void write_source(const InfoSource& from, const FollowFacts& facts, bool is_read
     if (!is_up) out.field("master_link_down_since_seconds", seconds_since(facts.down_since_ms));
     out.field("slave_priority", config.text("replica-priority"));
     out.field("slave_read_only", is_read_only ? 1 : 0);
-    out.field("replica_announced", 1);
+    out.field("replica_announced", config.text("replica-announced") == "yes" ? 1 : 0);
 }
 
 void replication(const InfoSource& from, InfoText& out) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/config/config.h"
+#include "base/config/unkept_promises.h"
 #include "base/time.h"
 #include "commands/call.h"
 #include "commands/cluster/cluster_info.h"
@@ -136,6 +137,8 @@ void replicaof(Call& call) {
     const auto is_odd = [](unsigned char c) { return c <= ' ' || c == '"' || c == '\'' || c == '\\' || c == 127; };
     if (host.empty() || host.size() > kLongestHost || std::ranges::any_of(host, is_odd))
         return call.reply.error("ERR Invalid master host");
+    if (const auto unkept = find_unkept_promise(call.node.config(), {{"replicaof", host}}))
+        return call.reply.error("ERR " + unkept->why);
     // Of keys that only other nodes have the log tells (server/replicaof/cluster_follower.h).
     if (call.node.cluster() != nullptr && !following.facts().follows() && !call.node.databases().empty())
         return call.reply.error(

@@ -66,6 +66,11 @@ void MetadataSync::on_timer() {
     send_updates<FunctionsMessage>(tables_.functions, bus_since::kFunctions, with_digest);
 }
 
+void MetadataSync::on_link_up(PeerLink& link) {
+    if (link.version() >= bus_since::kUsers)
+        append_message(links_.frame_of(link), UsersMessage{tables_.users.digest_only()});
+}
+
 /// Loads the libraries that came from peers. While a function runs, this waits for the next tick.
 void MetadataSync::load_functions() {
     if (!tables_.functions.has_work() || !tables_.function_lock.try_lock()) return;

@@ -32,6 +32,8 @@ class MetadataSync {
 
     /// Sends the periodic digests. Only one worker of the node calls it.
     void on_timer();
+    /// Sends the digest of the users, so that a node that returns soon stops accepting revoked passwords.
+    void on_link_up(PeerLink& link);
     /// Sends urgent changes of users and functions.
     void before_frames();
     /// These two send what has changed on this worker's own links, ahead of a forwarded command that depends

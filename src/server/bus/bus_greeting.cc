@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 #include <netdb.h>
 
+#include <cerrno>
 #include <cstring>
 #include <span>
 #include <utility>
 
+#include "base/io/source_address.h"
 #include "base/random/secure_random.h"
 #include "client/name_lookup.h"
 #include "server/io/lookup_wait.h"
@@ -127,19 +129,25 @@ void BusGreeting::connect() {
         IoError ignored;
         if (!error && !self->handshake_) self->socket_.close(ignored);
     });
-    socket_.async_connect(asio::generic::stream_protocol::endpoint(endpoint),
-                          [self = shared_from_this()](const IoError& error) {
-                              self->loop_.enter_turn();
-                              if (!self->done_) return;
-                              if (!error) return self->shake_hands();
-                              IoError ignored;
-                              self->socket_.close(ignored);
-                              if (!self->addresses_.empty()) return self->connect();
-                              Outcome outcome;
-                              outcome.failure = why_unconnected(error);
-                              outcome.is_port_closed = error == asio::error::connection_refused;
-                              self->finish(std::move(outcome));
-                          });
+    const auto connected = [self = shared_from_this()](const IoError& error) {
+        self->loop_.enter_turn();
+        if (!self->done_) return;
+        if (!error) return self->shake_hands();
+        IoError ignored;
+        self->socket_.close(ignored);
+        if (!self->addresses_.empty()) return self->connect();
+        Outcome outcome;
+        outcome.failure = why_unconnected(error);
+        outcome.is_port_closed = error == asio::error::connection_refused;
+        self->finish(std::move(outcome));
+    };
+    const asio::generic::stream_protocol::endpoint peer(endpoint);
+    IoError error;
+    socket_.open(peer.protocol(), error);
+    if (!error && !bind_to_source_address(socket_.native_handle()))
+        error.assign(errno, asio::error::get_system_category());
+    if (error) return asio::post(socket_.get_executor(), [connected, error] { connected(error); });
+    socket_.async_connect(peer, connected);
 }
 
 void BusGreeting::shake_hands() {

@@ -23,6 +23,7 @@
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 #include "node/local/dispatch/disk_faults.h"
+#include "node/local/dispatch/min_replicas.h"
 #include "rdb/module_data.h"
 #include "rdb/module_payload.h"
 #include "rdb/rdb_mark.h"
@@ -174,7 +175,7 @@ bool may_write_here(const GateInput& in, std::string& why) {
 bool has_enough_replicas(const GateInput& in, std::string& why) {
     if (__builtin_expect(in.node.config.live.min_replicas_to_write.load(std::memory_order_relaxed) == 0, 1))
         return true;
-    if ((!has(in, kWrite) && !ends_writing_transaction(in)) || !in.node.followers.lacks_replicas()) return true;
+    if ((!has(in, kWrite) && !ends_writing_transaction(in)) || !command_lacks_replicas(in)) return true;
     why = kTooFewReplicas;
     return false;
 }

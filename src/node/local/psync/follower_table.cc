@@ -184,8 +184,6 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
         follower.state = FollowerLink::State::waits_for_file;
         if (by_stream) call.reply.simple(fmt::format("FULLRESYNC {} {}", id_, job_offset_));
     }
-    // A cluster's writes depend on its own replicas, so min-replicas-to-write doesn't apply there.
-    has_had_replica_ |= by_stream && !follower.itself.only_data && call.node.cluster() == nullptr;
     if (is_torc) has_torc_replica_ = true;
     call.client.follows = true;
     if (followers_.empty()) pinged_ms_ = call.now_ms;
@@ -469,7 +467,7 @@ bool FollowerTable::lacks_replicas() const {
     const int64_t wanted = config_.live.min_replicas_to_write.load(std::memory_order_relaxed);
     if (wanted == 0 || own_primary_.epoch() != 0) return false;
     const std::lock_guard guard(mutex_);
-    return has_had_replica_ && good_replicas().value_or(wanted) < wanted;
+    return good_replicas().value_or(wanted) < wanted;
 }
 
 Followers::Facts FollowerTable::facts() const {

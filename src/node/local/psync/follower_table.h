@@ -93,8 +93,7 @@ class FollowerTable final : public Followers {
     int64_t count_at(uint64_t offset) const;
     /// Counts the replicas that have synced the stream to disk up to this offset.
     int64_t count_synced_at(uint64_t offset) const;
-    /// Whether min-replicas-to-write forbids writes now. It never does before the first replica of this run
-    /// has connected, nor on a replica.
+    /// Whether min-replicas-to-write forbids writes on a single server now. It never does on a replica.
     bool lacks_replicas() const;
     /// Asks all replicas to acknowledge their offsets.
     void ask_all();
@@ -143,7 +142,6 @@ class FollowerTable final : public Followers {
     uint64_t job_offset_ = 0;  // the stream's offset at the job's snapshot
     uint64_t full_syncs_ = 0, partial_syncs_ = 0, refused_partial_syncs_ = 0;
     int64_t checked_ms_ = 0, pinged_ms_ = 0, alone_since_ms_ = 0;
-    bool has_had_replica_ = false;
     std::atomic<bool> has_torc_replica_{false};  // since the stream began; set with all shards locked
     uint64_t backlog_bytes_ = 1 << 20;
     std::atomic<uint64_t> bytes_{0};
