@@ -228,10 +228,12 @@ void Coordinator::ask_others(ClientCore& client, const Prepared& command, Args a
 
 void Coordinator::on_link_up(BusLink& socket) {
     PeerLink& link = peers_.links.add(socket);
-    if (!socket.dialled()) return peers_.sources.on_link_up(link);
+    if (!socket.dialled()) {
+        peers_.metadata.on_link_up(link);
+        return peers_.sources.on_link_up(link);
+    }
     peers_.fencing.announce_all_fences(link);
     peers_.grantor.on_link_up(link);
-    peers_.metadata.on_link_up(link);
     peers_.scripts.on_link_up(link);
     peers_.events.on_link_up(link);
     peers_.invalidations.on_link_up(link);

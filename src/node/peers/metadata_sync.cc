@@ -67,8 +67,10 @@ void MetadataSync::on_timer() {
 }
 
 void MetadataSync::on_link_up(PeerLink& link) {
-    if (link.version() >= bus_since::kUsers)
-        append_message(links_.frame_of(link), UsersMessage{tables_.users.digest_only()});
+    uint64_t changes_sent = 0;
+    const std::string all = tables_.users.all_if_changed(changes_sent);
+    if (!all.empty() && link.version() >= bus_since::kUsers)
+        append_message(links_.frame_of(link), UsersMessage{all});
 }
 
 /// Loads the libraries that came from peers. While a function runs, this waits for the next tick.

@@ -32,7 +32,7 @@ class MetadataSync {
 
     /// Sends the periodic digests. Only one worker of the node calls it.
     void on_timer();
-    /// Sends the digest of the users, so that a node that returns soon stops accepting revoked passwords.
+    /// Sends all users to a node that has connected, so that it stops accepting revoked passwords at once.
     void on_link_up(PeerLink& link);
     /// Sends urgent changes of users and functions.
     void before_frames();

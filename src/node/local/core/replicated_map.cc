@@ -85,11 +85,6 @@ std::string ReplicatedMap::take_updates(bool with_digest) {
     return updates.empty() && !with_digest ? std::string() : encode(updates);
 }
 
-std::string ReplicatedMap::digest_only() const {
-    const std::lock_guard guard(mutex_);
-    return encode({});
-}
-
 std::string ReplicatedMap::all_if_changed(uint64_t& changes_seen) {
     const std::lock_guard guard(mutex_);
     gather();

@@ -40,8 +40,6 @@ class ReplicatedMap {
     /// Returns the digest and the local changes since the last call. The result is empty if there are none,
     /// unless `with_digest` is set.
     std::string take_updates(bool with_digest);
-    /// Returns an update without changes, which a peer whose map differs answers.
-    std::string digest_only() const;
     /// Returns the whole map if it has changed since `changes_seen`, which is updated, and else nothing.
     std::string all_if_changed(uint64_t& changes_seen);
     /// Merges a peer's updates. Returns the answer, which is empty if both maps are now equal.

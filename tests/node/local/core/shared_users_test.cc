@@ -302,7 +302,6 @@ TEST_F(SharedUsersTest, GarbageChangesNothing) {
 TEST_F(SharedUsersTest, NodesTellEachOtherWithoutWaitingForATick) {
     stop_cluster();
     start_cluster({kB});
-    connect()("PING");  // the end of its turn sends what the new link is told
     (void)all_sent_to(kB);
     connect()("ACL SETUSER ann on nopass ~* +@all");
     auto sent = all_sent_to(kB);
@@ -311,17 +310,19 @@ TEST_F(SharedUsersTest, NodesTellEachOtherWithoutWaitingForATick) {
     EXPECT_NE(sent[0].body.find("ann"), std::string::npos);
 }
 
-TEST_F(SharedUsersTest, ANewLinkBeginsWithTheDigest) {
+TEST_F(SharedUsersTest, ANodeThatConnectsGetsTheUsersAtOnce) {
     stop_cluster();
     start_cluster({kB});
-    connect()("PING");
-    EXPECT_THAT(all_sent_to(kB), testing::Contains(testing::Field(&Sent::kind, BusKind::users)));
+    connect()("ACL SETUSER ann on");
+    link(kB, false);
+    settle();
+    EXPECT_THAT(all_sent_to(kB, false),
+                testing::Contains(testing::Field(&Sent::body, testing::HasSubstr("ann"))));
 }
 
 TEST_F(SharedUsersTest, ConfigSetRepliesOnceTheLiveNodesHaveTheChange) {
     stop_cluster();
     start_cluster({kB});
-    connect()("PING");  // the end of its turn sends what the new link is told
     (void)all_sent_to(kB);
     EXPECT_EQ(connect()("CONFIG SET requirepass tiger"), "");
     const auto sent = all_sent_to(kB);
