@@ -42,9 +42,15 @@ uint64_t NodeCore::total_changes() const {
 void NodeCore::post_to_first_worker(std::function<void(WorkerCore&)> task) const {
     const std::lock_guard guard(workers_mutex);
     if (workers.empty()) return;
+    first_worker_tasks.push_back(std::move(task));
+    if (first_worker_tasks.size() > 1) return;
     WorkerCore* const first = workers.front();
-    first->host.post([first, task = std::move(task)] {
-        if (first->coordinator != nullptr) task(*first);
+    first->host.post([this, first] {
+        std::unique_lock taking(workers_mutex);
+        const auto tasks = std::exchange(first_worker_tasks, {});
+        taking.unlock();
+        if (first->coordinator == nullptr) return;
+        for (const auto& each : tasks) each(*first);
     });
 }
 

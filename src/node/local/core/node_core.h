@@ -115,9 +115,11 @@ struct NodeCore {
     /// Workers live as long as the maker's threads; registered at their construction.
     mutable std::mutex workers_mutex;
     std::vector<WorkerCore*> workers;
-    /// Runs the task on the first worker of a clustered node. One thread's tasks run in their order. The task
-    /// is dropped if that worker hasn't started or is stopping. Any thread that doesn't hold `workers_mutex`.
+    /// Runs the task on the first worker of a clustered node. The tasks of all threads run in the order of
+    /// these calls, which WorkerHost::post() doesn't promise. The task is dropped if that worker hasn't started
+    /// or is stopping. Any thread that doesn't hold `workers_mutex`.
     void post_to_first_worker(std::function<void(WorkerCore&)> task) const;
+    mutable std::vector<std::function<void(WorkerCore&)>> first_worker_tasks;  // guarded by `workers_mutex`
 
     /// Runs a job of MIGRATE on another thread. Empty where the node has no network.
     std::function<void(std::shared_ptr<MigrationJob>)> start_migration;

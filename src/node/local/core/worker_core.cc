@@ -75,13 +75,13 @@ bool WorkerCore::is_above_maxmemory() const {
 
 bool WorkerCore::make_room() {
     // Keys that are really evicted change what WATCHers see and count as changes.
-    std::vector<std::pair<DbId, std::string>> evicted;
-    const auto on_evicted = [this, &evicted](DbId db, std::string_view key) {
+    const auto on_evicted = [this](DbId db, std::string_view key) {
         node.indexer->note_eviction(db, key);
         const ShardId shard = make_key_ref(key, node.store->hash_seed()).shard();
         if (node.watches.any(shard)) node.watches.touch(shard, node.logical_db(db), key);
         if (!run.news.any_wish()) return;
-        evicted.emplace_back(node.logical_db(db), key);
+        // Under the shard's lock, or the event of the key's next write could overtake this one.
+        node.notifier.publish(KeyChange::What::evicted, node.logical_db(db), key);
         node.followers.publish_removal(node.logical_db(db), key);
     };
     locks.release();
@@ -98,8 +98,6 @@ bool WorkerCore::make_room() {
          ++attempt) {
         const int64_t before = bytes_to_stay();
         const bool helped = node.store->evict_step(batch, now_ms, budget, on_evicted, choice);
-        for (const auto& [db, key] : std::exchange(evicted, {}))
-            node.notifier.publish(KeyChange::What::evicted, db, key);
         if (!helped || node.store->eviction_rests(now_ms)) return helped;
         in_vain = bytes_to_stay() < before ? 0 : in_vain + 1;
         // A value can leave memory only after the log has written it.
