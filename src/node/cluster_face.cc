@@ -155,7 +155,7 @@ void ClusterFace::end_provisional(std::string cause) {
 void ClusterFace::publish(ChannelKind kind, std::string_view channel, std::string_view message) {
     node_.post_to_first_worker(
         [kind, channel = std::string(channel), message = std::string(message)](WorkerCore& first) {
-            coordinator_of(first).peers().metadata.publish({kind == ChannelKind::shard, channel, message});
+            coordinator_of(first).peers().messages.send_to_all({kind == ChannelKind::shard, channel, message});
         });
 }
 

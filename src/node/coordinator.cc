@@ -128,6 +128,7 @@ void Coordinator::send_frames() {
     linearizable_->before_frames();
     if (uncommitted_events_.release()) worker_.host.post([] {});  // for this thread's own subscribers
     messages_.before_frames();
+    peers_.messages.before_frames();
     peers_.grantor.send_grants();
     peers_.links.send_frames(peers_.clock.now_ms(), worker_.replica_waits);
     const int64_t due_ms =
@@ -151,6 +152,7 @@ void Coordinator::on_timer() {
     }
     search_->exchange().on_timer();
     peers_.subscribers.on_timer();
+    peers_.messages.on_timer();
     peers_.paused.poll(true);
     if (GroupDriver* const driver = groups_.driver()) driver->on_timer();
     linearizable_->on_timer();
@@ -235,6 +237,7 @@ void Coordinator::on_link_up(BusLink& socket) {
     peers_.fencing.announce_all_fences(link);
     peers_.grantor.on_link_up(link);
     peers_.scripts.on_link_up(link);
+    peers_.messages.on_link_up();
     peers_.events.on_link_up(link);
     peers_.invalidations.on_link_up(link);
     peers_.subscribers.on_link_up(link);
@@ -360,6 +363,7 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
         case BusKind::exchange:
             return server_.serve(from, arrived);
         case BusKind::publish:
+            return peers_.messages.on_message(link, body);
         case BusKind::users:
         case BusKind::functions:
             return peers_.metadata.on_message(link, arrived.message);

@@ -16,10 +16,10 @@ class MessageFlushOp final : public BusOp {
     MessageFlushOp(PeerLayer& peers, std::function<void()> done) : peers_(peers), done_(std::move(done)) {}
 
     /// Returns true if there is nobody to wait for.
-    bool start(const std::vector<NodeId>& nodes, bool onward) {
+    bool start(const std::vector<NodeId>& nodes) {
         for (const NodeId node : nodes)
             if (is_alive(node) && peers_.links.version_of(node) >= bus_since::kSubscribers &&
-                peers_.links.send(node, FlushMessage{number, onward}))
+                peers_.links.send(node, FlushMessage{number, true}))
                 awaited_.push_back(node);
         return awaited_.empty() && on_deadline();
     }
@@ -83,7 +83,7 @@ bool MessageFlush::try_hold(const RouteInput& in) {
     std::vector<NodeId> publishers;
     if (std::exchange(last, next) == Publisher::coordinator)
         publishers.assign(ring.owners(0).begin(), ring.owners(0).end());
-    ask(publishers, true, [this, resume] { flush_own(resume); });
+    ask(publishers, [this, resume] { flush_own(resume); });
     return true;
 }
 
@@ -110,17 +110,15 @@ void MessageFlush::flush_own(Done done) {
 }
 
 void MessageFlush::serve_requests() {
-    std::vector<NodeId> nodes;
-    for (const Peer& peer : peers_.plans.topology().peers) nodes.push_back(peer.id);
-    ask(nodes, false, [requests = std::exchange(requests_, {})] {
+    peers_.messages.when_delivered(confirm_timeout_ms(peers_.clock), [requests = std::exchange(requests_, {})] {
         for (const Done& done : requests) done();
     });
 }
 
-void MessageFlush::ask(const std::vector<NodeId>& nodes, bool onward, Done done) {
+void MessageFlush::ask(const std::vector<NodeId>& nodes, Done done) {
     auto& op = peers_.ops.add(std::make_unique<MessageFlushOp>(peers_, std::move(done)),
                               confirm_timeout_ms(peers_.clock));
-    if (op.start(nodes, onward)) peers_.ops.remove(op.number);
+    if (op.start(nodes)) peers_.ops.remove(op.number);
 }
 
 }  // namespace torc

@@ -41,7 +41,8 @@ class MessageFlush {
     /// Calls `done` on this thread when the peers have all that this node has published.
     void flush_own(Done done);
     void serve_requests();
-    void ask(const std::vector<NodeId>& nodes, bool onward, Done done);
+    /// Has these nodes flush their own messages.
+    void ask(const std::vector<NodeId>& nodes, Done done);
 
     WorkerCore& worker_;
     PeerLayer& peers_;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "engine/index/shard_lock.h"
-#include "node/local/pubsub/channel_table.h"
 #include "node/local/scripting/shared_functions.h"
 
 namespace torc {
@@ -14,12 +13,6 @@ constexpr int64_t kDigestIntervalMs = 2000;
 
 bool keeps_up(const PeerLink& link) {
     return link.socket->backlog_bytes() < size_t{32} << 20;
-}
-
-/// An older peer doesn't mark its events, so their channels have to tell.
-bool is_keyspace_event(const PeerLink& link, const PublishMessage& message) {
-    if (link.version() >= bus_since::kMarkedEvents || message.to_shard_channel) return message.is_event;
-    return message.channel.starts_with("__key") || message.channel.starts_with("__subkey");
 }
 
 void store_in_background(ReplicatedMap& map, WorkerHost& host) {
@@ -39,10 +32,6 @@ void MetadataSync::send_updates(ReplicatedMap& map, uint16_t feature, bool with_
     const std::string updates = map.take_updates(with_digest);
     if (with_digest || !updates.empty()) store_in_background(map, host_);
     if (!updates.empty()) broadcast(Message{updates}, feature);
-}
-
-void MetadataSync::publish(const PublishMessage& message) {
-    broadcast(message, bus_since::kPublish);
 }
 
 void MetadataSync::send_changed_users() {
@@ -87,15 +76,7 @@ void MetadataSync::before_frames() {
 }
 
 bool MetadataSync::on_message(PeerLink& link, const BusFrameReader::Message& message) {
-    if (message.kind == BusKind::publish) {
-        const auto published = decode_publish(message.body);
-        if (!published) return false;
-        const ChannelKind kind = published->to_shard_channel ? ChannelKind::shard : ChannelKind::channel;
-        if (is_keyspace_event(link, *published))
-            tables_.channels.publish_event_of(link.peer, published->channel, published->text);
-        else
-            tables_.channels.publish(kind, published->channel, published->text);
-    } else if (message.kind == BusKind::users) {
+    if (message.kind == BusKind::users) {
         const std::string answer = tables_.users.merge(message.body);
         store_in_background(tables_.users, host_);
         if (!answer.empty()) append_message(links_.frame_of(link), UsersMessage{answer});

@@ -1,6 +1,6 @@
-// Sends and receives what every node needs besides the keys: ACL users, function libraries and published
-// messages. A peer that has 32 MB unsent misses these messages, so that they don't crowd out its writes.
-// Users and functions catch up with the next digest.
+// Sends and receives what every node needs besides the keys: ACL users and function libraries. A peer that has
+// 32 MB unsent misses these messages, so that they don't crowd out its writes. It catches up with the next
+// digest.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -12,7 +12,6 @@
 
 namespace torc {
 
-class ChannelTable;
 class ShardLock;
 class ReplicatedMap;
 class SharedFunctions;
@@ -24,7 +23,6 @@ class MetadataSync {
         ReplicatedMap& users;
         SharedFunctions& functions;
         ShardLock& function_lock;  // is held while a function runs
-        ChannelTable& channels;
     };
 
     MetadataSync(const Tables& tables, PeerLinks& links, const LoopClock& clock, WorkerHost& host)
@@ -40,9 +38,8 @@ class MetadataSync {
     /// on it. Another worker may have sent it already, but the command could overtake that link.
     void send_changed_users();
     void send_changed_functions();
-    void publish(const PublishMessage& message);
 
-    /// Takes a publish, users or functions message. False if it is malformed.
+    /// Takes a users or functions message. False if it is malformed.
     bool on_message(PeerLink& link, const BusFrameReader::Message& message);
 
   private:

@@ -11,8 +11,7 @@ namespace torc {
 namespace {
 
 MetadataSync::Tables metadata_tables(NodeCore& node) {
-    return {*node.shared_users, *node.shared_functions, node.store->shard_lock(Store::kUndeclaredKeys),
-            node.channels};
+    return {*node.shared_users, *node.shared_functions, node.store->shard_lock(Store::kUndeclaredKeys)};
 }
 
 }  // namespace
@@ -35,10 +34,11 @@ PeerLayer::PeerLayer(WorkerCore& worker, std::function<void()> flush_batches,
       uses(local, plans, links),
       metadata(metadata_tables(worker.node), links, clock, worker.host),
       scripts(links, clock),
-      events(worker.node.notifier, worker.node.channels, links, clock),
       invalidations(worker.node.tracking, cluster, links, clock, worker.clients),
       subscribers(worker, plans, links, clock, invalidations),
       ops(clock, cluster.extensions),
+      messages(worker.node, plans, links, ops, clock),
+      events(worker.node.notifier, worker.node.channels, plans, links, messages, clock),
       steps(local, ops),
       handover(cluster, plans, ops, clock, worker.clients, paused),
       runner(make_executor, local, cluster, links),
@@ -77,7 +77,7 @@ void PeerLayer::relay_events(const CommandEvents& command) {
     command.for_each(
         [this](std::span<const KeyEvent> some) { events.relay(some); },
         [this](const CommandEvents::Message& message) {
-            metadata.publish({message.kind == ChannelKind::shard, message.channel, message.text});
+            messages.send_to_all({message.kind == ChannelKind::shard, message.channel, message.text});
         });
 }
 

@@ -20,6 +20,7 @@
 #include "node/peers/local_runner.h"
 #include "node/peers/loop_clock.h"
 #include "node/peers/lsn_sync.h"
+#include "node/peers/message_relay.h"
 #include "node/peers/metadata_sync.h"
 #include "node/peers/own_copy.h"
 #include "node/peers/peer_links.h"
@@ -79,10 +80,11 @@ struct PeerLayer {
     UseReporter uses;
     MetadataSync metadata;
     ScriptRelay scripts;
-    EventRelay events;
     InvalidationRelay invalidations;
     SubscriberSync subscribers;
     PendingOps ops;
+    MessageRelay messages;
+    EventRelay events;
     BackgroundSteps steps;
     HandoverGate handover;
     LocalRunner runner;

@@ -35,12 +35,15 @@ void SubscriberSync::follow_topology() {
     seen.has_cluster_port = usual_port_view(worker_.live) == PortView::standalone;
     seen.is_replica = seen.has_one_coordinator && shown_owner(topology, cluster, 0) != cluster.self;
     seen.scope_is_node = worker_.live.scope_is_node();
+    std::map<NodeId, uint64_t> actors;
     for (const Peer& peer : topology.peers) {
+        actors[peer.id] = peer.actor;
         const bool is_owner = plans_.ring().owned(peer.id).any();
         if (peer.usable()) seen.live_peers.push_back(peer.id);
         if (is_owner) seen.owners.push_back(peer.id);
         if (is_owner && peer.usable()) seen.live_owners.push_back(peer.id);
     }
+    worker_.node.channels.remote().forget_ended_runs(actors);
     worker_.node.channels.follow(seen);
 }
 

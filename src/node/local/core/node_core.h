@@ -32,6 +32,7 @@
 #include "node/local/pubsub/held_messages.h"
 #include "node/local/pubsub/monitors.h"
 #include "node/local/pubsub/notifier.h"
+#include "node/local/pubsub/peer_messages.h"
 #include "node/local/pubsub/tracking_table.h"
 #include "stats/command_stats.h"
 #include "stats/error_stats.h"
@@ -74,6 +75,7 @@ struct NodeCore {
     ClientRegistry clients;
     ClientMemory client_memory{config.live, clients};
     ChannelTable channels{clients};
+    PeerMessages peer_messages{channels, clients, environment.clock.monotonic_ns()};
     std::atomic<unsigned> news_wishes{0};  // KeyNews::Wish
     UserTable users;
     HeldMessages held_messages;

@@ -126,13 +126,27 @@ void ChannelTable::publish_event_of(NodeId peer, std::string_view channel, std::
     for_each_match(ChannelKind::channel, channel, deliver);
 }
 
+void ChannelTable::collect_receivers(ChannelKind kind, std::string_view channel,
+                                     std::set<uint64_t>& ids) const {
+    for_each_match(kind, channel, [&](ChannelKind, std::string_view, const std::vector<Listener>& all) {
+        for (const Listener& listener : all) ids.insert(listener.client->id);
+    });
+}
+
+void ChannelTable::collect_all_subscribers(std::set<uint64_t>& ids) const {
+    const std::shared_lock guard(mutex_);
+    for (const Table& by_name : tables_)
+        for (const auto& [name, all] : by_name)
+            for (const Listener& listener : all) ids.insert(listener.client->id);
+}
+
 /// For a client that has subscribed on every node. Where it lacks a connection to the event's source, as
 /// after a join or a restart, its node with the lowest id delivers the event.
 bool ChannelTable::is_heard_elsewhere(NodeId source, ChannelKind kind, std::string_view name) const {
     const auto delivers = [&](NodeId peer) {
         return peer < cluster_.self && remote_.has_subscriber(peer, kind, name);
     };
-    return remote_.has_subscriber(source, kind, name) ||
+    return remote_.may_have_subscriber(source, kind, name) ||
            (!is_one_redis() && std::ranges::any_of(cluster_.live_peers, delivers));
 }
 

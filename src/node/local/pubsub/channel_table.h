@@ -9,6 +9,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <set>
 #include <shared_mutex>
 #include <span>
 #include <unordered_map>
@@ -69,6 +70,9 @@ class ChannelTable final : public Channels {
     void apply_remote(NodeId peer, const SubscribersMessage& message);
     /// Delivers a keyspace event of a command that ran on the peer.
     void publish_event_of(NodeId peer, std::string_view channel, std::string_view message);
+    /// Adds the ids of this node's connections that a message to the channel would reach.
+    void collect_receivers(ChannelKind kind, std::string_view channel, std::set<uint64_t>& ids) const;
+    void collect_all_subscribers(std::set<uint64_t>& ids) const;
 
   private:
     struct Listener {

@@ -103,6 +103,12 @@ void Notifier::forget_choices_of(NodeId peer) {
     peer_choices_.erase(peer);
 }
 
+void Notifier::prolong_subscription(NodeId peer, int64_t now_ms) {
+    const std::lock_guard guard(mutex_);
+    if (const auto found = subscriptions_.find(peer); found != subscriptions_.end())
+        found->second.renewed_ms = now_ms;
+}
+
 void Notifier::end_subscriptions_before(int64_t renewed_ms) {
     const std::lock_guard guard(mutex_);
     std::erase_if(subscriptions_, [&](const auto& entry) { return entry.second.renewed_ms < renewed_ms; });

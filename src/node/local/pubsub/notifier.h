@@ -66,6 +66,8 @@ class Notifier {
     void subscribe(NodeId peer, uint32_t choices, const Subscription& subscription);
     /// Call it when a link of the peer closes: after a restart, the peer counts from 0 again.
     void forget_choices_of(NodeId peer);
+    /// Counts the peer's subscription as renewed, if it has one.
+    void prolong_subscription(NodeId peer, int64_t now_ms);
     void end_subscriptions_before(int64_t renewed_ms);
     bool has_subscriptions() const { return has_subscriptions_.load(std::memory_order_relaxed); }
     std::map<NodeId, Subscription> subscriptions() const;

@@ -18,6 +18,7 @@ void RemoteSubscribers::apply(NodeId peer, const SubscribersMessage& message) {
     if (auto& known = sources_.try_emplace(thread, source).first->second; known != source) {
         if (known.actor == source.actor && known.link > source.link) return;
         known = source;
+        dropped_.erase(thread);
         erase_counts(thread);
     }
     for (const SubscribersMessage::Entry& entry : message.entries) {
@@ -33,9 +34,19 @@ void RemoteSubscribers::apply(NodeId peer, const SubscribersMessage& message) {
 void RemoteSubscribers::drop(NodeId peer, const SubscribersMessage::Source& source) {
     const std::unique_lock guard(mutex_);
     const auto known = sources_.find({peer, source.thread});
-    if (known == sources_.end() || known->second != source) return;
-    erase_counts(known->first);
-    sources_.erase(known);
+    if (known != sources_.end() && known->second == source) dropped_.insert(known->first);
+}
+
+void RemoteSubscribers::forget_ended_runs(const std::map<NodeId, uint64_t>& actors) {
+    if (const std::shared_lock guard(mutex_); dropped_.empty()) return;
+    const std::unique_lock guard(mutex_);
+    std::erase_if(dropped_, [&](const PeerThread& thread) {
+        const auto present = actors.find(thread.first);
+        if (present != actors.end() && present->second == sources_.at(thread).actor) return false;
+        erase_counts(thread);
+        sources_.erase(thread);
+        return true;
+    });
 }
 
 void RemoteSubscribers::erase_counts(PeerThread thread) {
@@ -56,7 +67,8 @@ void RemoteSubscribers::set_live_peers(std::vector<NodeId> peers) {
 size_t RemoteSubscribers::sum(const Counts& counts) const {
     size_t total = 0;
     for (const auto& [thread, subscribers] : counts)
-        if (std::ranges::binary_search(live_peers_, thread.first)) total += static_cast<size_t>(subscribers);
+        if (std::ranges::binary_search(live_peers_, thread.first) && !dropped_.contains(thread))
+            total += static_cast<size_t>(subscribers);
     return total;
 }
 
@@ -87,11 +99,19 @@ std::vector<std::string> RemoteSubscribers::names(ChannelKind kind, std::string_
 bool RemoteSubscribers::has_subscriber(NodeId peer, ChannelKind kind, std::string_view name) const {
     const std::shared_lock guard(mutex_);
     const auto named = table(kind).find(name);
+    return named != table(kind).end() && std::ranges::any_of(named->second, [&](const auto& count) {
+               return count.first.first == peer && !dropped_.contains(count.first);
+           });
+}
+
+bool RemoteSubscribers::may_have_subscriber(NodeId peer, ChannelKind kind, std::string_view name) const {
+    const std::shared_lock guard(mutex_);
+    const auto named = table(kind).find(name);
     return named != table(kind).end() && includes(named->second, peer);
 }
 
-bool RemoteSubscribers::has_receiver(NodeId peer, std::string_view channel) const {
-    if (has_subscriber(peer, ChannelKind::channel, channel)) return true;
+bool RemoteSubscribers::may_have_receiver(NodeId peer, std::string_view channel) const {
+    if (may_have_subscriber(peer, ChannelKind::channel, channel)) return true;
     const std::shared_lock guard(mutex_);
     return std::ranges::any_of(table(ChannelKind::pattern), [&](const auto& pattern) {
         return includes(pattern.second, peer) && glob_matches(pattern.first, channel);

@@ -1,7 +1,8 @@
 // The numbers of subscribers on the other nodes, as those report them (node/peers/subscriber_sync.h).
 //
 // Each I/O thread of a peer reports its own connections on its own link. A new link begins with all of them,
-// so it replaces whatever the thread has reported before.
+// so it replaces whatever the thread has reported before. Between two links its subscribers aren't counted, but
+// they are remembered, since the events of that time are still meant for them.
 //
 // Thread-safe.
 #pragma once
@@ -11,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <shared_mutex>
 #include <string>
 #include <string_view>
@@ -27,8 +29,10 @@ class RemoteSubscribers {
   public:
     /// Ignores a message of a link that its thread has replaced.
     void apply(NodeId peer, const SubscribersMessage& message);
-    /// Forgets what came by a link that is gone.
+    /// Stops counting what came by a link that is gone.
     void drop(NodeId peer, const SubscribersMessage::Source& source);
+    /// Forgets the dropped reports of nodes that have restarted or left. `actors` has the peers' present runs.
+    void forget_ended_runs(const std::map<NodeId, uint64_t>& actors);
     /// Only the subscribers of these peers count. The others' are kept, since their links may survive.
     void set_live_peers(std::vector<NodeId> peers);
 
@@ -38,8 +42,10 @@ class RemoteSubscribers {
     /// Returns the subscribed names that match the glob pattern. An empty pattern matches all.
     std::vector<std::string> names(ChannelKind kind, std::string_view matching) const;
     bool has_subscriber(NodeId peer, ChannelKind kind, std::string_view name) const;
+    // ---- These two include the dropped reports.
+    bool may_have_subscriber(NodeId peer, ChannelKind kind, std::string_view name) const;
     /// True if a message to the channel would reach a subscriber of the peer, by name or by pattern.
-    bool has_receiver(NodeId peer, std::string_view channel) const;
+    bool may_have_receiver(NodeId peer, std::string_view channel) const;
 
   private:
     struct Hash : std::hash<std::string_view> {
@@ -58,6 +64,7 @@ class RemoteSubscribers {
     mutable std::shared_mutex mutex_;
     std::vector<NodeId> live_peers_;
     std::map<PeerThread, SubscribersMessage::Source> sources_;
+    std::set<PeerThread> dropped_;  // of sources_
     Table tables_[kChannelKinds];
 };
 
