@@ -92,6 +92,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
     }
 
     void relay_events(const CommandEvents& command) override { peers_.relay_events(command); }
+    void flush_messages(const std::vector<NodeId>& publishers, std::function<void()> done) override {
+        messages_.flush(publishers, std::move(done));
+    }
     void report_changes(std::span<const KeyChange> changes, const CommandSender& sender) override {
         peers_.invalidations.report(changes, sender);
     }

@@ -80,11 +80,16 @@ bool MessageFlush::try_hold(const RouteInput& in) {
     replies.hold(slot);
     replies.push_ready({}, 0, 0, 0);
     const Done resume = [ticket = ReplyTicket(in.client.replies, slot)] { ticket.release(); };
-    std::vector<NodeId> publishers;
+    std::vector<NodeId> publishers = {peers_.cluster.self};
     if (std::exchange(last, next) == Publisher::coordinator)
-        publishers.assign(ring.owners(0).begin(), ring.owners(0).end());
-    ask(publishers, [this, resume] { flush_own(resume); });
+        publishers.insert(publishers.end(), ring.owners(0).begin(), ring.owners(0).end());
+    flush(publishers, resume);
     return true;
+}
+
+void MessageFlush::flush(const std::vector<NodeId>& publishers, Done done) {
+    if (!std::ranges::contains(publishers, peers_.cluster.self)) return ask(publishers, std::move(done));
+    ask(publishers, [this, done = std::move(done)] { flush_own(done); });
 }
 
 void MessageFlush::on_message(PeerLink& link, const FlushMessage& message) {

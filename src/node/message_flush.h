@@ -1,6 +1,9 @@
-// Keeps a connection's messages in order under one coordinator. PUBLISH sends its message from the client's
-// node, and a script or transaction from the coordinator. So a connection that changes between the two first
-// waits until all live nodes have what was published before. SUBSCRIBE and the like count as PUBLISH does.
+// Orders messages that different nodes publish: the later one waits until all live nodes have the earlier ones.
+//
+// - Under one coordinator, PUBLISH sends its message from the client's node, and a script or transaction from the
+//   coordinator. So a connection waits when it changes between the two. SUBSCRIBE and the like count as PUBLISH.
+// - A cross-shard transaction publishes on its executor, and other writes of its keys on their coordinators
+//   (transactions/transaction_reply.h).
 //
 //   client's node --flush, onward--> a node that may have published --flush--> each peer, behind its messages
 //                 <--ack------------                                <--ack----
@@ -21,6 +24,8 @@ namespace torc {
 
 class MessageFlush {
   public:
+    using Done = std::function<void()>;
+
     MessageFlush(WorkerCore& worker, PeerLayer& peers) : worker_(worker), peers_(peers) {}
 
     /// Returns true if it has paused the client.
@@ -28,6 +33,8 @@ class MessageFlush {
         return __builtin_expect((in.spec().flags & (kPubsub | kRunsCommands | kRunsQueue)) != 0, 0) &&
                try_hold(in);
     }
+    /// See ClusterHooks::flush_messages(). This node may be one of the publishers.
+    void flush(const std::vector<NodeId>& publishers, Done done);
     void on_message(PeerLink& link, const FlushMessage& message);
     /// Call it after the messages of committed entries have been published.
     void before_frames() {
@@ -35,8 +42,6 @@ class MessageFlush {
     }
 
   private:
-    using Done = std::function<void()>;
-
     bool try_hold(const RouteInput& in);
     /// Calls `done` on this thread when the peers have all that this node has published.
     void flush_own(Done done);

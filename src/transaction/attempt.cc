@@ -78,7 +78,7 @@ void TransactionAttempt::unlock(const std::vector<ShardId>& shards) {
     if (!shards.empty()) unlock_shards(port_, ref_, shards, [](bool) {});
 }
 
-void TransactionAttempt::commit(CommitRecord record, std::function<void(CommitOutcome)> done) {
+void TransactionAttempt::commit(CommitRecord record, std::function<void(CommitOutcome)> done, BeforeApply before_apply) {
     TORC_CHECK(std::exchange(is_open_, false) && has_locks());
     // The attempt takes no further lock, so the keys that it has only read are free to go.
     std::set<ShardId> only_read = std::exchange(locked_, {ref_.primary});
@@ -91,8 +91,8 @@ void TransactionAttempt::commit(CommitRecord record, std::function<void(CommitOu
 
     // A move must end in this attempt: another one could make a second copy of a key's elements.
     // Parts take several steps to apply, and an abort between them would leave half a value.
-    if (locked_.size() > 1 || has_parts_ || (ref_.moves_keys && !record.empty()))
-        return commit_by_record(std::move(record), std::move(done));
+    if (locked_.size() > 1 || has_parts_ || ((ref_.moves_keys || before_apply) && !record.empty()))
+        return commit_by_record(std::move(record), std::move(done), std::move(before_apply));
     commit_in_one_step(record.empty() ? ref_.step(StepKind::apply, ref_.primary)
                                       : ref_.apply_step(std::move(record.front())),
                        std::move(done));
@@ -113,22 +113,28 @@ void TransactionAttempt::commit_in_one_step(ShardStep apply, std::function<void(
                  });
 }
 
-void TransactionAttempt::commit_by_record(CommitRecord record, std::function<void(CommitOutcome)> done) {
+void TransactionAttempt::commit_by_record(CommitRecord record, std::function<void(CommitOutcome)> done, BeforeApply before_apply) {
     ShardStep step = ref_.step(StepKind::commit, ref_.primary);
     step.payload = encode_commit_record(record);
     deliver_step(port_, std::move(step), deadline_ms(),
-                 [self = shared_from_this(), record = std::move(record), done = std::move(done)](
-                     const StepReply& reply, bool was_in_doubt) mutable {
+                 [self = shared_from_this(), record = std::move(record), done = std::move(done),
+                  before_apply = std::move(before_apply)](const StepReply& reply, bool was_in_doubt) mutable {
                      if (reply.status != StepStatus::done)
                          return done(self->outcome_without_success(reply, was_in_doubt));
-                     // A linearizable key stays locked until recovery has applied its change.
-                     apply_record(self->port_, self->ref_, std::move(record), self->deadline_ms(),
-                                  [self, done = std::move(done)](Applied applied) {
-                                      self->replies_ = std::move(applied.replies);
-                                      const bool is_certain =
-                                          self->ref_.is_linearizable ? !applied.is_partial : applied.is_exact;
-                                      done(is_certain ? CommitOutcome::committed : CommitOutcome::in_doubt);
-                                  });
+                     if (!before_apply) return self->apply_committed(std::move(record), std::move(done));
+                     before_apply([self, kept = std::make_shared<CommitRecord>(std::move(record)), done] {
+                         self->apply_committed(std::move(*kept), done);
+                     });
+                 });
+}
+
+/// A linearizable key stays locked until recovery has applied its change.
+void TransactionAttempt::apply_committed(CommitRecord record, std::function<void(CommitOutcome)> done) {
+    apply_record(port_, ref_, std::move(record), deadline_ms(),
+                 [self = shared_from_this(), done = std::move(done)](Applied applied) {
+                     self->replies_ = std::move(applied.replies);
+                     const bool is_certain = self->ref_.is_linearizable ? !applied.is_partial : applied.is_exact;
+                     done(is_certain ? CommitOutcome::committed : CommitOutcome::in_doubt);
                  });
 }
 

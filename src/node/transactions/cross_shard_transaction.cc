@@ -400,11 +400,12 @@ void CrossShardTransaction::commit(CommitRecord record) {
     note_last_write(client_, record, try_.is_linearizable.value_or(false));
     enter(Phase::awaiting_steps);
     const auto then = while_alive([this](CommitOutcome outcome) { on_commit(outcome); });
-    try_.attempt->commit(std::move(record),
-                         [&worker = parts_.worker, result = result_, then](CommitOutcome outcome) {
-                             if (outcome == CommitOutcome::committed) publish_result(worker, *result);
-                             then(outcome);
-                         });
+    const auto done = [&worker = parts_.worker, result = result_, then](CommitOutcome outcome) {
+        if (outcome == CommitOutcome::committed) publish_result(worker, *result);
+        then(outcome);
+    };
+    TransactionAttempt::BeforeApply publish = publish_in_order(parts_.worker, result_, record);
+    try_.attempt->commit(std::move(record), done, std::move(publish));
 }
 
 void CrossShardTransaction::on_commit(CommitOutcome outcome) {

@@ -1,17 +1,40 @@
 #include "node/transactions/transaction_reply.h"
 
+#include <algorithm>
+#include <utility>
+#include <vector>
+
 #include "commands/transactions.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/dispatch/effects.h"
 #include "node/local/dispatch/forward_accounting.h"
 #include "node/local/scripting/script_run.h"
 
 namespace torc {
 
-void publish_result(WorkerCore& worker, const WorkspaceResult& result) {
-    for (const auto& [level, text] : result.log_lines) log_of_script(level, text);
+void publish_result(WorkerCore& worker, WorkspaceResult& result) {
+    for (const auto& [level, text] : std::exchange(result.log_lines, {})) log_of_script(level, text);
     if (result.events.events.empty() && result.events.messages.empty()) return;
-    relay_to_peers(worker, result.events);
-    worker.node.notifier.deliver(result.events);
+    const CommandEvents events = std::exchange(result.events, {});
+    relay_to_peers(worker, events);
+    worker.node.notifier.deliver(events);
+}
+
+/// The earlier events come from the keys' coordinators or leaders, and so will the later ones. So the executor
+/// waits until all nodes have the former, and then until they have its own.
+TransactionAttempt::BeforeApply publish_in_order(WorkerCore& worker, std::shared_ptr<WorkspaceResult> result,
+                                                 const CommitRecord& record) {
+    if (!worker.node.notifier.has_receiver(result->events)) return nullptr;
+    std::vector<NodeId> owners;
+    for (const ShardChanges& changes : record)
+        for (const NodeId owner : worker.coordinator->topology().ring->owners(changes.shard))
+            if (!std::ranges::contains(owners, owner)) owners.push_back(owner);
+    return [&worker, result = std::move(result), owners = std::move(owners)](std::function<void()> apply) {
+        worker.coordinator->flush_messages(owners, [&worker, result, apply = std::move(apply)] {
+            publish_result(worker, *result);
+            worker.coordinator->flush_messages({worker.node.cluster->self}, apply);
+        });
+    };
 }
 
 Outcome reply_with_result(ClientCore& client, const Prepared& command, WorkspaceResult& result) {

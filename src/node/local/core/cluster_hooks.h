@@ -5,13 +5,16 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/types.h"
 #include "cluster/ring/ring_mode.h"
+#include "cluster/wire/node_id.h"
 #include "commands/args.h"
 
 namespace torc {
@@ -91,6 +94,9 @@ class ClusterHooks {
 
     /// Sends a command's messages to all nodes, and its keyspace events to those that have asked for them.
     virtual void relay_events(const CommandEvents& command) = 0;
+    /// Calls `done` on this thread when the live nodes have the messages and events that `publishers` have
+    /// published so far, or have been waited for long enough (node/message_flush.h).
+    virtual void flush_messages(const std::vector<NodeId>& publishers, std::function<void()> done) = 0;
     /// Sends the names of the keys that a command has changed to the nodes with caching clients.
     virtual void report_changes(std::span<const KeyChange> changes, const CommandSender& sender) = 0;
 

@@ -126,6 +126,12 @@ void ChannelTable::publish_event_of(NodeId peer, std::string_view channel, std::
     for_each_match(ChannelKind::channel, channel, deliver);
 }
 
+bool ChannelTable::has_receiver(ChannelKind kind, std::string_view channel) const {
+    bool has_own = false;
+    for_each_match(kind, channel, [&](ChannelKind, std::string_view, const auto&) { has_own = true; });
+    return has_own || remote_.receivers(kind, channel) != 0;
+}
+
 void ChannelTable::collect_receivers(ChannelKind kind, std::string_view channel,
                                      std::set<uint64_t>& ids) const {
     for_each_match(kind, channel, [&](ChannelKind, std::string_view, const std::vector<Listener>& all) {

@@ -70,6 +70,8 @@ class ChannelTable final : public Channels {
     void apply_remote(NodeId peer, const SubscribersMessage& message);
     /// Delivers a keyspace event of a command that ran on the peer.
     void publish_event_of(NodeId peer, std::string_view channel, std::string_view message);
+    /// True if a message to the channel would reach a subscriber on any live node.
+    bool has_receiver(ChannelKind kind, std::string_view channel) const;
     /// Adds the ids of this node's connections that a message to the channel would reach.
     void collect_receivers(ChannelKind kind, std::string_view channel, std::set<uint64_t>& ids) const;
     void collect_all_subscribers(std::set<uint64_t>& ids) const;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "commands/effects/key_events.h"
 #include "keyspace/key_news.h"
 #include "node/local/pubsub/channel_table.h"
@@ -139,6 +141,20 @@ void Notifier::deliver(const CommandEvents& command) {
         [this](const CommandEvents::Message& message) {
             channels_.publish(message.kind, message.channel, message.text);
         });
+}
+
+bool Notifier::has_receiver(const CommandEvents& command) const {
+    bool has_any = std::ranges::any_of(command.messages, [this](const CommandEvents::Message& message) {
+        return channels_.has_receiver(message.kind, message.channel);
+    });
+    if (has_any || command.events.empty()) return has_any;
+    uint64_t all_kinds = kinds();
+    for (const auto& [peer, subscription] : subscriptions()) all_kinds |= subscription.kinds;
+    const Send look = [&](std::string_view channel, std::string_view /*message*/) {
+        has_any = has_any || channels_.has_receiver(ChannelKind::channel, channel);
+    };
+    for (const KeyEvent& event : command.events) for_each_channel(all_kinds, event, look);
+    return has_any;
 }
 
 void Notifier::publish(KeyNews& news, uint64_t by) {
