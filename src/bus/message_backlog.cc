@@ -47,7 +47,12 @@ void MessageBacklog::take(MessageBatch& batch) {
     const uint64_t full = sent_.bytes + kBatchBytes;
     for (; sent_count_ < messages_.size() && sent_.bytes < full; ++sent_count_) {
         const KeptMessage& kept = *messages_[sent_count_];
-        batch.entries.push_back({kept.number, {kept.to_shard_channel, kept.channel, kept.text, kept.is_event}});
+        if (kept.is_lost && (batch.gap || !batch.entries.empty())) return;  // a gap begins its batch
+        if (kept.is_lost)
+            batch.gap = MessageBatch::Gap{kept.number, {{kept.to_shard_channel, kept.channel}}};
+        else
+            batch.entries.push_back(
+                {kept.number, {kept.to_shard_channel, kept.channel, kept.text, kept.is_event}});
         sent_ = {kept.number, sent_.bytes + kept.bytes()};
     }
 }

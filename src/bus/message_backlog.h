@@ -1,5 +1,5 @@
-// The messages for subscribers that one peer hasn't acknowledged. They are sent in their order, and again on a
-// new link. Those that have to be given up leave a gap, which the peer is told of in their place.
+// The messages for subscribers that one peer hasn't acknowledged. They are sent in their order, and again on
+// a new link. Those that have to be given up leave a gap, which the peer is told of in their place.
 //
 //   acknowledged | gap | sent | unsent
 //
@@ -23,6 +23,7 @@ struct KeptMessage {
     int64_t number = 0;  // positive
     bool to_shard_channel = false, is_event = false;
     std::string channel, text;
+    bool is_lost = false;  // it is sent as a gap
 
     size_t bytes() const { return sizeof(KeptMessage) + channel.size() + text.size(); }
 };
@@ -46,8 +47,8 @@ class MessageBacklog {
 
     /// True if there is something to send, and the window has room.
     bool may_send() const;
-    /// Adds the gap and the next messages to an empty batch, and counts them as sent. The batch is valid until
-    /// the next trim() or acknowledge().
+    /// Adds the gap and the next messages to an empty batch, and counts them as sent. The batch is valid
+    /// until the next trim() or acknowledge().
     void take(MessageBatch& batch);
     Position sent() const { return sent_; }
     Position acknowledged() const { return acknowledged_; }

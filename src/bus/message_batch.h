@@ -1,6 +1,6 @@
 // The body of `publish` from bus_since::kMessageAcks on: numbered messages for subscribers
-// (node/peers/message_relay.h). A message's number is the sender's monotonic time in nanoseconds, raised where
-// needed so that the numbers of one run rise.
+// (node/peers/message_relay.h). A message's number is the sender's monotonic time in nanoseconds, raised
+// where needed so that the numbers of one run rise.
 //
 // Thread rule: values. They refer to bytes that belong to the caller.
 #pragma once

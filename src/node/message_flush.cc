@@ -115,9 +115,10 @@ void MessageFlush::flush_own(Done done) {
 }
 
 void MessageFlush::serve_requests() {
-    peers_.messages.when_delivered(confirm_timeout_ms(peers_.clock), [requests = std::exchange(requests_, {})] {
-        for (const Done& done : requests) done();
-    });
+    peers_.messages.when_delivered(confirm_timeout_ms(peers_.clock),
+                                   [requests = std::exchange(requests_, {})] {
+                                       for (const Done& done : requests) done();
+                                   });
 }
 
 void MessageFlush::ask(const std::vector<NodeId>& nodes, Done done) {

@@ -1,7 +1,10 @@
-// Orders messages that different nodes publish: the later one waits until all live nodes have the earlier ones.
+// Orders messages that different nodes publish: the later one waits until all live nodes have the earlier
+// ones.
 //
-// - Under one coordinator, PUBLISH sends its message from the client's node, and a script or transaction from the
-//   coordinator. So a connection waits when it changes between the two. SUBSCRIBE and the like count as PUBLISH.
+// - Under one coordinator, PUBLISH sends its message from the client's node, and a script or transaction from
+// the
+//   coordinator. So a connection waits when it changes between the two. SUBSCRIBE and the like count as
+//   PUBLISH.
 // - A cross-shard transaction publishes on its executor, and other writes of its keys on their coordinators
 //   (transactions/transaction_reply.h).
 //

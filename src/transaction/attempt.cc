@@ -78,7 +78,8 @@ void TransactionAttempt::unlock(const std::vector<ShardId>& shards) {
     if (!shards.empty()) unlock_shards(port_, ref_, shards, [](bool) {});
 }
 
-void TransactionAttempt::commit(CommitRecord record, std::function<void(CommitOutcome)> done, BeforeApply before_apply) {
+void TransactionAttempt::commit(CommitRecord record, std::function<void(CommitOutcome)> done,
+                                BeforeApply before_apply) {
     TORC_CHECK(std::exchange(is_open_, false) && has_locks());
     // The attempt takes no further lock, so the keys that it has only read are free to go.
     std::set<ShardId> only_read = std::exchange(locked_, {ref_.primary});
@@ -113,7 +114,8 @@ void TransactionAttempt::commit_in_one_step(ShardStep apply, std::function<void(
                  });
 }
 
-void TransactionAttempt::commit_by_record(CommitRecord record, std::function<void(CommitOutcome)> done, BeforeApply before_apply) {
+void TransactionAttempt::commit_by_record(CommitRecord record, std::function<void(CommitOutcome)> done,
+                                          BeforeApply before_apply) {
     ShardStep step = ref_.step(StepKind::commit, ref_.primary);
     step.payload = encode_commit_record(record);
     deliver_step(port_, std::move(step), deadline_ms(),
@@ -133,7 +135,8 @@ void TransactionAttempt::apply_committed(CommitRecord record, std::function<void
     apply_record(port_, ref_, std::move(record), deadline_ms(),
                  [self = shared_from_this(), done = std::move(done)](Applied applied) {
                      self->replies_ = std::move(applied.replies);
-                     const bool is_certain = self->ref_.is_linearizable ? !applied.is_partial : applied.is_exact;
+                     const bool is_certain =
+                         self->ref_.is_linearizable ? !applied.is_partial : applied.is_exact;
                      done(is_certain ? CommitOutcome::committed : CommitOutcome::in_doubt);
                  });
 }

@@ -54,9 +54,11 @@ class TransactionAttempt : public std::enable_shared_from_this<TransactionAttemp
     /// get several.
     void fetch(std::vector<ShardStep> steps, OnFetched on_fetched, OnRoundEnd done);
     /// All shards of the record must be locked, and no round may be under way. An empty record confirms that
-    /// the locks have held. If there are changes, `before_apply` is called once they are known to be committed,
-    /// and their keys stay locked until it calls `apply`. It is left out if another node has applied them first.
-    void commit(CommitRecord record, std::function<void(CommitOutcome)> done, BeforeApply before_apply = nullptr);
+    /// the locks have held. If there are changes, `before_apply` is called once they are known to be
+    /// committed, and their keys stay locked until it calls `apply`. It is left out if another node has
+    /// applied them first.
+    void commit(CommitRecord record, std::function<void(CommitOutcome)> done,
+                BeforeApply before_apply = nullptr);
     /// After `committed`: those of shipped commands, by shard.
     const std::map<ShardId, std::string>& replies() const { return replies_; }
     /// Frees the locks. No callback follows. It does nothing after commit().
@@ -69,7 +71,8 @@ class TransactionAttempt : public std::enable_shared_from_this<TransactionAttemp
     void on_reply(const ShardStep& step, StepReply reply);
     void unlock(const std::vector<ShardId>& shards);
     void commit_in_one_step(ShardStep apply, std::function<void(CommitOutcome)> done);
-    void commit_by_record(CommitRecord record, std::function<void(CommitOutcome)> done, BeforeApply before_apply);
+    void commit_by_record(CommitRecord record, std::function<void(CommitOutcome)> done,
+                          BeforeApply before_apply);
     void apply_committed(CommitRecord record, std::function<void(CommitOutcome)> done);
     CommitOutcome outcome_without_success(const StepReply& reply, bool was_in_doubt);
     int64_t deadline_ms() const { return port_->now_ms() + terms_.patience_ms; }

@@ -53,7 +53,8 @@ void EventRelay::on_timer() {
 void EventRelay::end_lapsed_subscriptions() {
     for (const Peer& peer : plans_.topology().peers) {
         const bool is_in_reach = peer.liveness == Liveness::alive && links_.dialled(peer.id) != nullptr;
-        if (!is_in_reach && peer.liveness != Liveness::left) notifier_.prolong_subscription(peer.id, renewed_ms_);
+        if (!is_in_reach && peer.liveness != Liveness::left)
+            notifier_.prolong_subscription(peer.id, renewed_ms_);
     }
     notifier_.end_subscriptions_before(renewed_ms_ - kEventsLapseMs);
 }

@@ -22,7 +22,12 @@ class EventRelay {
   public:
     EventRelay(Notifier& notifier, const ChannelTable& channels, const ShardPlans& plans, PeerLinks& links,
                MessageRelay& messages, const LoopClock& clock)
-        : notifier_(notifier), channels_(channels), plans_(plans), links_(links), messages_(messages), clock_(clock) {}
+        : notifier_(notifier),
+          channels_(channels),
+          plans_(plans),
+          links_(links),
+          messages_(messages),
+          clock_(clock) {}
 
     /// Sends a changed subscription at once, ahead of the commands that this thread forwards later.
     void before_frames() {

@@ -64,17 +64,26 @@ class MessageRelay::AckRequest final : public BusOp {
     const MessageBacklog::Position position_;
 };
 
-std::shared_ptr<const KeptMessage> MessageRelay::keep(const PublishMessage& message) {
+std::shared_ptr<const KeptMessage> MessageRelay::keep(const PublishMessage& message, bool is_lost) {
     has_work_ = true;
     last_number_ = std::max(last_number_ + 1, clock_.now_ns());
     return std::make_shared<KeptMessage>(KeptMessage{last_number_, message.to_shard_channel, message.is_event,
-                                                     std::string(message.channel), std::string(message.text)});
+                                                     std::string(message.channel), std::string(message.text),
+                                                     is_lost});
+}
+
+void MessageRelay::push_to_all(const std::shared_ptr<const KeptMessage>& message) {
+    for (const Peer& peer : plans_.topology().peers)
+        if (gets_messages(&peer)) receivers_[peer.id].backlog.push(message);
 }
 
 void MessageRelay::send_to_all(const PublishMessage& message) {
-    const auto kept = keep(message);
-    for (const Peer& peer : plans_.topology().peers)
-        if (gets_messages(&peer)) receivers_[peer.id].backlog.push(kept);
+    push_to_all(keep(message));
+}
+
+void MessageRelay::report_loss(const MessageBatch::Channel& channel) {
+    push_to_all(keep({channel.is_shard_channel, channel.name, {}}, true));
+    node_.peer_messages.disconnect_subscribers(node_.cluster->self, {.channels = {channel}});
 }
 
 void MessageRelay::send(const PublishMessage& message, std::span<const NodeId> peers) {
@@ -89,9 +98,8 @@ void MessageRelay::when_delivered(int64_t timeout_ms, std::function<void()> done
 }
 
 void MessageRelay::on_timer() {
-    std::erase_if(receivers_, [this](const auto& entry) {
-        return !gets_messages(plans_.topology().peer(entry.first));
-    });
+    std::erase_if(receivers_,
+                  [this](const auto& entry) { return !gets_messages(plans_.topology().peer(entry.first)); });
     has_work_ = has_ticked_ = !receivers_.empty() || !waits_.empty();
 }
 
@@ -141,7 +149,8 @@ void MessageRelay::trim(Receiver& to, bool has_link) const {
     const auto output_limit = static_cast<size_t>(node_.config.live.output_pubsub.hard_bytes.load());
     // An absent peer that is going to disconnect all its subscribers needs no messages.
     const bool is_in_vain = !has_link && to.backlog.has_unnamed_gap();
-    to.backlog.trim(clock_.now_ns() - kMaxKeptNs, is_in_vain ? 0 : std::max(kMaxKeptBytes, 2 * output_limit));
+    to.backlog.trim(clock_.now_ns() - kMaxKeptMs * 1'000'000,
+                    is_in_vain ? 0 : std::max(kMaxKeptBytes, 2 * output_limit));
 }
 
 bool MessageRelay::is_awaited(NodeId peer, const Receiver& to, int64_t number) const {

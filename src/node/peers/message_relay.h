@@ -1,6 +1,6 @@
-// Brings published messages and keyspace events to the other nodes, once and in order. The node's first worker
-// sends them all, and keeps each until its receiver has acknowledged it (bus/message_backlog.h). So a pause or a
-// broken link only delays them.
+// Brings published messages and keyspace events to the other nodes, once and in order. The node's first
+// worker sends them all, and keeps each until its receiver has acknowledged it (bus/message_backlog.h). So a
+// pause or a broken link only delays them.
 //
 //   first worker --publish: numbered messages--> each peer, which skips those that it has had
 //                --flush----------------------->
@@ -31,7 +31,7 @@ class MessageRelay {
   public:
     /// A message is given up after this time, or when its peer's backlog exceeds this size. The size is twice
     /// the subscribers' hard output limit if that is more.
-    static constexpr int64_t kMaxKeptNs = 60'000'000'000;
+    static constexpr int64_t kMaxKeptMs = 60'000;
     static constexpr size_t kMaxKeptBytes = size_t{64} << 20;
 
     MessageRelay(NodeCore& node, const ShardPlans& plans, PeerLinks& links, PendingOps& ops,
@@ -41,8 +41,10 @@ class MessageRelay {
     // ---- on the first worker
     void send_to_all(const PublishMessage& message);
     void send(const PublishMessage& message, std::span<const NodeId> peers);
-    /// Calls `done` once the live peers have delivered all messages so far, or after `timeout_ms`. A peer that
-    /// misses the deadline isn't waited for again until it has caught up.
+    /// Disconnects the channel's subscribers on all nodes, since they may have missed a message.
+    void report_loss(const MessageBatch::Channel& channel);
+    /// Calls `done` once the live peers have delivered all messages so far, or after `timeout_ms`. A peer
+    /// that misses the deadline isn't waited for again until it has caught up.
     void when_delivered(int64_t timeout_ms, std::function<void()> done);
 
     void before_frames() {
@@ -67,7 +69,8 @@ class MessageRelay {
     };
     class AckRequest;
 
-    std::shared_ptr<const KeptMessage> keep(const PublishMessage& message);
+    std::shared_ptr<const KeptMessage> keep(const PublishMessage& message, bool is_lost = false);
+    void push_to_all(const std::shared_ptr<const KeptMessage>& message);
     void do_work();
     void send_backlog(PeerLink& link, Receiver& to);
     void ask_for_ack(PeerLink& link, Receiver& to);

@@ -1,6 +1,6 @@
-// Sends and receives what every node needs besides the keys: ACL users and function libraries. A peer that has
-// 32 MB unsent misses these messages, so that they don't crowd out its writes. It catches up with the next
-// digest.
+// Sends and receives what every node needs besides the keys: ACL users and function libraries. A peer that
+// has 32 MB unsent misses these messages, so that they don't crowd out its writes. It catches up with the
+// next digest.
 //
 // Thread rule: the worker's thread.
 #pragma once

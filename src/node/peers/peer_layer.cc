@@ -37,12 +37,12 @@ PeerLayer::PeerLayer(WorkerCore& worker, std::function<void()> flush_batches,
       invalidations(worker.node.tracking, cluster, links, clock, worker.clients),
       subscribers(worker, plans, links, clock, invalidations),
       ops(clock, cluster.extensions),
-      messages(worker.node, plans, links, ops, clock),
-      events(worker.node.notifier, worker.node.channels, plans, links, messages, clock),
       steps(local, ops),
       handover(cluster, plans, ops, clock, worker.clients, paused),
       runner(make_executor, local, cluster, links),
-      executors(make_executor) {}
+      executors(make_executor),
+      messages(worker.node, plans, links, ops, clock),
+      events(worker.node.notifier, worker.node.channels, plans, links, messages, clock) {}
 
 int64_t PeerLayer::latest_start_ms(const ForwardSource& source, int64_t deadline_ms) const {
     const PeerLink* const link = links.find(source.link);

@@ -83,12 +83,12 @@ struct PeerLayer {
     InvalidationRelay invalidations;
     SubscriberSync subscribers;
     PendingOps ops;
-    MessageRelay messages;
-    EventRelay events;
     BackgroundSteps steps;
     HandoverGate handover;
     LocalRunner runner;
     LinkExecutors executors;
+    MessageRelay messages;
+    EventRelay events;
     TransferRate transfer_rate;
     Hedging hedging;
     RequestTimes times;

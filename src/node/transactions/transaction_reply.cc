@@ -20,11 +20,15 @@ void publish_result(WorkerCore& worker, WorkspaceResult& result) {
     worker.node.notifier.deliver(events);
 }
 
-/// The earlier events come from the keys' coordinators or leaders, and so will the later ones. So the executor
-/// waits until all nodes have the former, and then until they have its own.
+/// The earlier events come from the keys' coordinators or leaders, and so will the later ones. So the
+/// executor waits until all nodes have the former, and then until they have its own.
 TransactionAttempt::BeforeApply publish_in_order(WorkerCore& worker, std::shared_ptr<WorkspaceResult> result,
                                                  const CommitRecord& record) {
-    if (!worker.node.notifier.has_receiver(result->events)) return nullptr;
+    bool has_receiver = false;
+    worker.node.notifier.for_each_channel_of(result->events, [&](ChannelKind kind, std::string_view channel) {
+        has_receiver = has_receiver || worker.node.channels.has_receiver(kind, channel);
+    });
+    if (!has_receiver) return nullptr;
     std::vector<NodeId> owners;
     for (const ShardChanges& changes : record)
         for (const NodeId owner : worker.coordinator->topology().ring->owners(changes.shard))

@@ -11,11 +11,12 @@
 
 namespace torc {
 
-/// For a transaction that has committed, whether or not its client is still there. A second call publishes nothing.
+/// For a transaction that has committed, whether or not its client is still there. A second call publishes
+/// nothing.
 void publish_result(WorkerCore& worker, WorkspaceResult& result);
 
-/// Returns the step that publishes the result while its keys are locked, in its place among the events of their
-/// other writes. Null if nobody subscribes to it.
+/// Returns the step that publishes the result while its keys are locked, in its place among the events of
+/// their other writes. Null if nobody subscribes to it.
 TransactionAttempt::BeforeApply publish_in_order(WorkerCore& worker, std::shared_ptr<WorkspaceResult> result,
                                                  const CommitRecord& record);
 

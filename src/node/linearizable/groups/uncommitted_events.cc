@@ -3,12 +3,6 @@
 #include <utility>
 
 namespace torc {
-namespace {
-
-/// By then the command's client has been told that the outcome is unknown.
-constexpr int64_t kMaxUncommittedMs = 10'000;
-
-}  // namespace
 
 void UncommittedEvents::add(const Awaited& awaited, CommandEvents command) {
     queues_[awaited.group].push_back({awaited, std::move(command), peers_.clock.now_ms()});
@@ -22,8 +16,16 @@ bool UncommittedEvents::release_queues() {
             const Fate fate = fate_of(queue.front());
             if (fate == Fate::open) break;
             if (fate == Fate::dropped) continue;
-            node_.notifier.deliver(queue.front().command);
-            peers_.relay_events(queue.front().command);
+            const CommandEvents& command = queue.front().command;
+            if (fate == Fate::committed) {
+                node_.notifier.deliver(command);
+                peers_.relay_events(command);
+            } else {
+                node_.notifier.for_each_channel_of(
+                    command, [this](ChannelKind kind, std::string_view channel) {
+                        peers_.messages.report_loss({kind == ChannelKind::shard, channel});
+                    });
+            }
             has_published = true;
         }
         next = queue.empty() ? queues_.erase(next) : std::next(next);
@@ -36,8 +38,8 @@ UncommittedEvents::Fate UncommittedEvents::fate_of(const Held& held) {
     if (progress == Progress::committed) return Fate::committed;
     if (progress == Progress::pending) return Fate::open;
     const Fate fate = fate_after_term(held.awaited);
-    const bool is_late = peers_.clock.now_ms() - held.since_ms > kMaxUncommittedMs;
-    return fate == Fate::open && is_late ? Fate::dropped : fate;
+    const bool is_late = peers_.clock.now_ms() - held.since_ms > MessageRelay::kMaxKeptMs;
+    return fate == Fate::open && is_late ? Fate::unknown : fate;
 }
 
 /// Once this copy follows the next leader, its backlog shows whether the entry has survived.
@@ -48,10 +50,11 @@ UncommittedEvents::Fate UncommittedEvents::fate_after_term(const Awaited& awaite
     if (term.node == 0 || group->last().term != term || group->committed() < awaited.number)
         return Fate::open;
     bool has_survived = false;
-    (void)group->read_backlog(awaited.number - 1, [&](const Group::Entry& entry) {
+    const bool reaches_back = group->read_backlog(awaited.number - 1, [&](const Group::Entry& entry) {
         has_survived = entry.position == Position{awaited.term, awaited.number};
         return false;
     });
+    if (!reaches_back) return Fate::unknown;
     return has_survived ? Fate::committed : Fate::dropped;
 }
 

@@ -21,8 +21,8 @@ class UncommittedEvents {
         : node_(node), peers_(peers), views_(views) {}
 
     void add(const Awaited& awaited, CommandEvents command);
-    /// Publishes the events of committed commands, and drops those of discarded ones. Returns true if it has
-    /// published any.
+    /// Publishes the events of committed commands, and drops those of discarded ones. If it can't find out
+    /// which, it disconnects their subscribers. Returns true if it has done anything for subscribers.
     bool release() { return __builtin_expect(!queues_.empty(), 0) && release_queues(); }
 
   private:
@@ -31,7 +31,7 @@ class UncommittedEvents {
         CommandEvents command;
         int64_t since_ms = 0;  // monotonic
     };
-    enum class Fate : uint8_t { open, committed, dropped };
+    enum class Fate : uint8_t { open, committed, dropped, unknown };
 
     bool release_queues();
     Fate fate_of(const Held& held);

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "commands/effects/key_events.h"
 #include "keyspace/key_news.h"
 #include "node/local/pubsub/channel_table.h"
@@ -143,18 +141,16 @@ void Notifier::deliver(const CommandEvents& command) {
         });
 }
 
-bool Notifier::has_receiver(const CommandEvents& command) const {
-    bool has_any = std::ranges::any_of(command.messages, [this](const CommandEvents::Message& message) {
-        return channels_.has_receiver(message.kind, message.channel);
-    });
-    if (has_any || command.events.empty()) return has_any;
+void Notifier::for_each_channel_of(const CommandEvents& command,
+                                   const std::function<void(ChannelKind, std::string_view)>& visit) const {
+    for (const CommandEvents::Message& message : command.messages) visit(message.kind, message.channel);
+    if (command.events.empty()) return;
     uint64_t all_kinds = kinds();
     for (const auto& [peer, subscription] : subscriptions()) all_kinds |= subscription.kinds;
-    const Send look = [&](std::string_view channel, std::string_view /*message*/) {
-        has_any = has_any || channels_.has_receiver(ChannelKind::channel, channel);
+    const Send send = [&](std::string_view channel, std::string_view /*message*/) {
+        visit(ChannelKind::channel, channel);
     };
-    for (const KeyEvent& event : command.events) for_each_channel(all_kinds, event, look);
-    return has_any;
+    for (const KeyEvent& event : command.events) for_each_channel(all_kinds, event, send);
 }
 
 void Notifier::publish(KeyNews& news, uint64_t by) {

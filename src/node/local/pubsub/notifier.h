@@ -41,8 +41,9 @@ class Notifier {
     void publish(KeyNews& news, uint64_t by);
     /// Does the part of publish() that concerns this node's subscribers.
     void deliver(const CommandEvents& command);
-    /// True if a subscriber on any live node may get one of the command's events or messages.
-    bool has_receiver(const CommandEvents& command) const;
+    /// Visits the channels on which any node would publish the command's events and messages.
+    void for_each_channel_of(const CommandEvents& command,
+                             const std::function<void(ChannelKind, std::string_view)>& visit) const;
     /// Publishes an expiry or eviction outside a command.
     void publish(KeyChange::What what, DbId db, std::string_view key);
     void publish(KeyChange change);

@@ -31,7 +31,7 @@ void PeerMessages::deliver(NodeId peer, const PublishMessage& message) {
                       message.text);
 }
 
-void PeerMessages::disconnect_subscribers(NodeId peer, const MessageBatch::Gap& gap) {
+void PeerMessages::disconnect_subscribers(NodeId source, const MessageBatch::Gap& gap) {
     std::set<uint64_t> ids;
     if (gap.channels.empty()) channels_.collect_all_subscribers(ids);
     for (const auto& [is_shard_channel, name] : gap.channels)
@@ -40,9 +40,9 @@ void PeerMessages::disconnect_subscribers(NodeId peer, const MessageBatch::Gap& 
     for (const uint64_t id : ids) closed += clients_.kill(id) ? 1 : 0;
     if (closed == 0) return;
     log_warning(
-        "Closing the connections of {} subscribers that have missed messages: this node was out of reach of "
-        "node {}, or behind it, for longer than that node keeps them",
-        closed, node_name(peer));
+        "Closing the connections of {} subscribers that have missed messages: node {} had to give them "
+        "up, because it or this node was out of reach or too slow",
+        closed, node_name(source));
 }
 
 }  // namespace torc

@@ -1,5 +1,5 @@
-// Delivers the messages and keyspace events that other nodes send (node/peers/message_relay.h), each once. If a
-// peer has given up messages that this node lacks, their subscribers are disconnected, so that they know.
+// Delivers the messages and keyspace events that other nodes send (node/peers/message_relay.h), each once. If
+// a peer has given up messages that this node lacks, their subscribers are disconnected, so that they know.
 //
 // Thread-safe.
 #pragma once
@@ -26,10 +26,9 @@ class PeerMessages {
     void deliver(NodeId peer, const MessageBatch& batch, int64_t now_ns);
     /// For a message without a number, which is never sent twice.
     void deliver(NodeId peer, const PublishMessage& message);
+    void disconnect_subscribers(NodeId source, const MessageBatch::Gap& gap);
 
   private:
-    void disconnect_subscribers(NodeId peer, const MessageBatch::Gap& gap);
-
     ChannelTable& channels_;
     ClientRegistry& clients_;
     const int64_t started_ns_;

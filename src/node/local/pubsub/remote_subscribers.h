@@ -1,8 +1,8 @@
 // The numbers of subscribers on the other nodes, as those report them (node/peers/subscriber_sync.h).
 //
 // Each I/O thread of a peer reports its own connections on its own link. A new link begins with all of them,
-// so it replaces whatever the thread has reported before. Between two links its subscribers aren't counted, but
-// they are remembered, since the events of that time are still meant for them.
+// so it replaces whatever the thread has reported before. Between two links its subscribers aren't counted,
+// but they are remembered, since the events of that time are still meant for them.
 //
 // Thread-safe.
 #pragma once
@@ -31,7 +31,8 @@ class RemoteSubscribers {
     void apply(NodeId peer, const SubscribersMessage& message);
     /// Stops counting what came by a link that is gone.
     void drop(NodeId peer, const SubscribersMessage::Source& source);
-    /// Forgets the dropped reports of nodes that have restarted or left. `actors` has the peers' present runs.
+    /// Forgets the dropped reports of nodes that have restarted or left. `actors` has the peers' present
+    /// runs.
     void forget_ended_runs(const std::map<NodeId, uint64_t>& actors);
     /// Only the subscribers of these peers count. The others' are kept, since their links may survive.
     void set_live_peers(std::vector<NodeId> peers);

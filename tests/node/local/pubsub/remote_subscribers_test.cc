@@ -26,5 +26,19 @@ TEST(RemoteSubscribersTest, AThreadsNewestLinkReplacesItsOthers) {
     EXPECT_FALSE(remote.has_subscriber(7, ChannelKind::channel, "news"));
 }
 
+TEST(RemoteSubscribersTest, SubscribersOfABrokenLinkAreRememberedUntilTheirNodeRestarts) {
+    RemoteSubscribers remote;
+    remote.set_live_peers({7});
+    const SubscribersMessage::Source source{1, 5, 0};
+    remote.apply(7, {source, 0, {{0, 1, "news"}}});
+    remote.drop(7, source);
+    remote.forget_ended_runs({{7, source.actor}});
+    EXPECT_EQ(remote.count(ChannelKind::channel, "news"), 0U);
+    EXPECT_FALSE(remote.has_subscriber(7, ChannelKind::channel, "news"));
+    EXPECT_TRUE(remote.may_have_receiver(7, "news"));
+    remote.forget_ended_runs({{7, source.actor + 1}});
+    EXPECT_FALSE(remote.may_have_receiver(7, "news"));
+}
+
 }  // namespace
 }  // namespace torc
