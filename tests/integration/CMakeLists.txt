@@ -135,6 +135,7 @@ torc_test(FULL NAME process.colocation_clusters LABELS process TIMEOUT 900 COMMA
 torc_test(NAME process.auto_switch LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/auto_switch_test.py ${server})
 torc_test(NAME process.new_cluster LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/new_cluster_test.py ${server} ${tool})
 torc_test(NAME process.keyspace_events LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/keyspace_events_test.py ${server})
+torc_test(NAME process.message_delivery LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/message_delivery_test.py ${server})
 torc_test(NAME process.founding LABELS process TIMEOUT 300 COMMAND ${python} ${here}/cluster/founding_test.py ${server})
 set(databases_test ${python} ${here}/cluster/cluster_databases_test.py ${server} ${tool})
 torc_test(NAME process.cluster_databases LABELS process TIMEOUT 300 COMMAND ${databases_test} Commands)
