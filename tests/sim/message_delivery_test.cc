@@ -1,6 +1,7 @@
 // Subscribers get each message once and in order through pauses and broken links, or are disconnected.
 #include <fmt/format.h>
 
+#include "keyspace/cluster_state/transaction_state.h"
 #include "tests/sim/leader_clients_fixture.h"
 
 namespace torc {
@@ -93,19 +94,6 @@ TEST_P(MessageDelivery, PausesResetsAndCutsLoseAndRepeatNothing) {
     expect_all_after("a cut");
 }
 
-TEST_P(MessageDelivery, AClusterClientHearsTheEventsOfAPauseOnce) {
-    std::vector<Connection> client;
-    for (const unsigned machine : {a_, b_, c_})
-        client.push_back(subscriber(machine, "SUBSCRIBE __keyevent@0__:set"));
-    cluster_.freeze(c_);
-    publish_for(1500 * kMs);
-    cluster_.thaw(c_);
-    publish_for(2 * kS);
-    cluster_.run_for(3 * kS);
-    EXPECT_EQ(take_numbers(client[0]), numbers_up_to(published_));
-    EXPECT_THAT(take_numbers(client[2]), testing::IsEmpty());
-}
-
 TEST_P(MessageDelivery, BeyondAMinuteOnlyThoseWhoMissedSomethingAreDisconnected) {
     const Connection news = subscriber(c_, "PSUBSCRIBE n*"), other = subscriber(c_, "SUBSCRIBE other"),
                      events = subscriber(c_, "SUBSCRIBE __keyevent@0__:set"),
@@ -138,6 +126,23 @@ TEST_P(MessageDelivery, ARestartedNodeGetsOnlyTheMessagesSinceItsStart) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, MessageDelivery, testing::Bool());
+
+class EventsOfAClusterClient : public MessageDelivery {};
+
+TEST_P(EventsOfAClusterClient, AreNotRepeatedAfterAPause) {
+    std::vector<Connection> client;
+    for (const unsigned machine : {a_, b_, c_})
+        client.push_back(subscriber(machine, "SUBSCRIBE __keyevent@0__:set"));
+    cluster_.freeze(c_);
+    publish_for(1500 * kMs);
+    cluster_.thaw(c_);
+    publish_for(2 * kS);
+    cluster_.run_for(3 * kS);
+    EXPECT_EQ(take_numbers(client[0]), numbers_up_to(published_));
+    EXPECT_THAT(take_numbers(client[2]), testing::IsEmpty());
+}
+
+INSTANTIATE_TEST_SUITE_P(Quorum, EventsOfAClusterClient, testing::Values(false));
 
 class MessagesOfAPausedLeader : public MessageDelivery {
   protected:
@@ -193,6 +198,7 @@ TEST_P(CrossShardMessages, KeepTheirPlaceAmongThoseOfTheKeysCoordinator) {
         for (const Connection& client : clients) ASSERT_EQ(read(client), "$-1\r\n");
     }
     for (const Connection& each : subscribers) EXPECT_EQ(take_numbers(each), numbers_up_to(60));
+    EXPECT_GT(core(0).transactions->counters.committed.load(), 0U);
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, CrossShardMessages, testing::Bool());

@@ -73,7 +73,8 @@ class Order(SubscriberCase):
         self.check_order([node], "key")
 
     def test_both_levels_of_a_cluster(self) -> None:
-        cluster = self.three_nodes(*THREADS, *PATIENT, "--notify-keyspace-events", "Kl", "--appendonly", "yes")
+        cluster = self.three_nodes(*THREADS, *PATIENT, "--notify-keyspace-events", "Kl", "--appendonly", "yes",
+                                   "--cluster-coordinators", "one")
         self.check_order(cluster.nodes, "key")
         wait_for("the prefix is linearizable",
                  lambda: cluster.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "{lock"), ignoring=ErrorReply)
