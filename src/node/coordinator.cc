@@ -407,6 +407,8 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
             return if_decoded(decode_progress(body),
                               [&](auto& progress) { peers_.cluster.rounds->hear(link.peer, progress); });
         case BusKind::backlog:
+            if (UncommittedEvents::takes(body)) return uncommitted_events_.on_message(link, body);
+            [[fallthrough]];
         case BusKind::consensus:
         case BusKind::transfer:
             return groups_.driver() == nullptr || groups_.driver()->on_message(link, arrived.message);

@@ -146,14 +146,22 @@ INSTANTIATE_TEST_SUITE_P(Quorum, EventsOfAClusterClient, testing::Values(false))
 
 class MessagesOfAPausedLeader : public MessageDelivery {
   protected:
-    /// The leader pauses before it learns that a script's entry is committed. Returns a subscriber.
-    Connection pause_before_commit(int64_t us) {
+    /// The leader pauses before it learns that a script's entry is committed. If it `diverges`, it has two
+    /// more entries that nobody else gets. Returns a subscriber.
+    Connection pause_before_commit(int64_t us, bool diverges = false) {
+        const std::string count =
+            "EVAL \"redis.call('publish', 'news', '#' .. redis.call('incr', KEYS[1]))\" 1 {t}n";
         Connection listener = subscriber(c_, "SUBSCRIBE news");
         for (const unsigned follower : {b_, c_}) cluster_.net.cut(follower, a_, true);
-        write(connect(a_),
-              {"EVAL \"redis.call('publish', 'news', '#' .. redis.call('incr', KEYS[1]))\" 1 {t}n"});
-        cluster_.run_for(50 * kMs);
+        write(connect(a_), {count});
+        cluster_.run_for(20 * kMs);
+        if (diverges) {
+            isolate(a_);
+            for (int i = 0; i < 2; ++i) write(connect(a_), {count});
+            cluster_.run_for(20 * kMs);
+        }
         cluster_.freeze(a_);
+        for (const unsigned follower : {b_, c_}) cluster_.net.break_links(a_, follower);
         cluster_.net.heal();
         cluster_.run_for(us);
         EXPECT_EQ(ask(b_, "GET {t}n"), bulk("1"));
@@ -167,6 +175,13 @@ TEST_P(MessagesOfAPausedLeader, ArriveWhenItIsBack) {
     const Connection listener = pause_before_commit(11 * kS);
     EXPECT_FALSE(is_closed(listener));
     EXPECT_EQ(take_numbers(listener), numbers_up_to(1));
+}
+
+TEST_P(MessagesOfAPausedLeader, ArriveOnceDespiteAStateTransfer) {
+    const Connection listener = pause_before_commit(1500 * kMs, true);
+    EXPECT_FALSE(is_closed(listener));
+    EXPECT_THAT(take_numbers(listener), testing::UnorderedElementsAre(1, 2, 3));
+    EXPECT_EQ(ask(b_, "GET {t}n"), bulk("3"));
 }
 
 TEST_P(MessagesOfAPausedLeader, DisconnectTheirSubscribersBeyondAMinute) {

@@ -3,7 +3,10 @@
 //
 // One worker holds the events of all workers, since events of one key must keep their order.
 //
-// Thread rule: the thread of the group driver.
+// A former leader learns from its own backlog whether an entry has survived. A state transfer empties that,
+// so it also asks the new leader.
+//
+// Thread rule: the thread of the group driver. Any worker answers questions.
 #pragma once
 
 #include <deque>
@@ -25,17 +28,28 @@ class UncommittedEvents {
     /// which, it disconnects their subscribers. Returns true if it has done anything for subscribers.
     bool release() { return __builtin_expect(!queues_.empty(), 0) && release_queues(); }
 
+    /// True if the body of a `backlog` message is a question or an answer of this class.
+    static bool takes(std::string_view body);
+    /// Returns false if the message is malformed.
+    bool on_message(PeerLink& link, std::string_view body);
+
   private:
+    enum class Fate : uint8_t { open, committed, dropped, unknown };
     struct Held {
         Awaited awaited;
         CommandEvents command;
         int64_t since_ms = 0;  // monotonic
+        int64_t next_question_ms = 0;
+        Fate answered = Fate::open;
     };
-    enum class Fate : uint8_t { open, committed, dropped, unknown };
+    struct Survivors;
 
     bool release_queues();
-    Fate fate_of(const Held& held);
-    Fate fate_after_term(const Awaited& awaited);
+    Fate fate_of(Held& held);
+    Fate fate_by_own_backlog(const Awaited& awaited);
+    bool ask_leader(Held& held);
+    bool answer(Survivors& question);
+    void take_answer(const Survivors& answer);
 
     NodeCore& node_;
     PeerLayer& peers_;
