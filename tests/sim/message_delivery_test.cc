@@ -1,16 +1,30 @@
 // Subscribers get each message once and in order through pauses and broken links, or are disconnected.
 #include <fmt/format.h>
 
-#include "keyspace/cluster_state/transaction_state.h"
-#include "tests/sim/leader_clients_fixture.h"
+#include "tests/sim/cross_shard_fixture.h"
 
 namespace torc {
 namespace {
 
+/// Returns the numbers that follow a `#` in the messages so far.
+std::vector<int> take_numbers(const auto& connection) {
+    const std::string bytes = std::exchange(*connection.received, {});
+    std::vector<int> numbers;
+    for (size_t at = 0; (at = bytes.find('#', at + 1)) != std::string::npos;)
+        numbers.push_back(std::stoi(bytes.substr(at + 1, 9)));
+    return numbers;
+}
+
+std::vector<int> numbers_up_to(int last) {
+    std::vector<int> numbers;
+    for (int number = 1; number <= last; ++number) numbers.push_back(number);
+    return numbers;
+}
+
 /// The parameter is true for linearizable keys.
 class MessageDelivery : public LeaderClientsFixture, public testing::WithParamInterface<bool> {
   protected:
-    explicit MessageDelivery(unsigned nodes = 3) : LeaderClientsFixture(with_events(), nodes) {
+    MessageDelivery() : LeaderClientsFixture(with_events()) {
         const auto owners = core(0).topology()->ring->owners(shard_of(key_slot("t")));
         for (unsigned machine = 0; machine < cluster_.size(); ++machine) {
             if (cluster_.machine(machine).id == owners[0]) a_ = machine;
@@ -27,19 +41,6 @@ class MessageDelivery : public LeaderClientsFixture, public testing::WithParamIn
     static bool is_closed(const Connection& connection) {
         const auto session = connection.session->lock();
         return session == nullptr || session->closed();
-    }
-    /// Returns the numbers that follow a `#` in the messages so far.
-    static std::vector<int> take_numbers(const Connection& connection) {
-        const std::string bytes = std::exchange(*connection.received, {});
-        std::vector<int> numbers;
-        for (size_t at = 0; (at = bytes.find('#', at + 1)) != std::string::npos;)
-            numbers.push_back(std::stoi(bytes.substr(at + 1, 9)));
-        return numbers;
-    }
-    static std::vector<int> numbers_up_to(int last) {
-        std::vector<int> numbers;
-        for (int number = 1; number <= last; ++number) numbers.push_back(number);
-        return numbers;
     }
     /// Has `a_` send a message, a shard message and an event every 100 ms.
     void publish_for(int64_t us) {
@@ -190,23 +191,20 @@ TEST_P(MessagesOfAPausedLeader, DisconnectTheirSubscribersBeyondAMinute) {
 
 INSTANTIATE_TEST_SUITE_P(Linearizable, MessagesOfAPausedLeader, testing::Values(true));
 
-class CrossShardMessages : public MessageDelivery {
-  protected:
-    CrossShardMessages() : MessageDelivery(5) {}
-};
+class CrossShardMessages : public CrossShardFixture {};
 
 TEST_P(CrossShardMessages, KeepTheirPlaceAmongThoseOfTheKeysCoordinator) {
     const std::string count = "redis.call('publish', 'news', '#' .. redis.call('incr', KEYS[1]))";
     const std::vector<std::string> scripts = {
-        "EVAL \"" + count + "\" 1 {t}n", "EVAL \"" + count + "\" 2 {t}n read",
-        "EVAL \"" + count + " redis.call('incr', KEYS[2])\" 2 {t}n written"};
-    std::vector<Connection> subscribers;
-    for (unsigned machine = 0; machine < 5; ++machine)
-        subscribers.push_back(subscriber(machine, "SUBSCRIBE news"));
-    cluster_.net.set_clog(a_, c_, 20 * kMs);
-    cluster_.net.set_clog(b_, c_, 5 * kMs);
-    std::vector<Connection> clients;
-    for (unsigned machine = 0; machine < 5; ++machine) clients.push_back(connect(machine));
+        fmt::format("EVAL \"{}\" 1 {}", count, x_), fmt::format("EVAL \"{}\" 2 {} {}", count, x_, y_),
+        fmt::format("EVAL \"{} redis.call('incr', KEYS[2])\" 2 {} {}", count, x_, y_)};
+    std::vector<Connection> subscribers, clients;
+    for (unsigned machine = 0; machine < 5; ++machine) {
+        ask(subscribers.emplace_back(connect(machine)), {"SUBSCRIBE news"});
+        clients.push_back(connect(machine));
+    }
+    cluster_.net.set_clog(1, 0, 20 * kMs);
+    cluster_.net.set_clog(3, 4, 20 * kMs);
     for (unsigned round = 0; round < 12; ++round) {
         for (unsigned machine = 0; machine < 5; ++machine)
             write(clients[machine], {scripts[(round + machine) % 3]});
