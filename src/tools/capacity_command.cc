@@ -26,6 +26,7 @@ struct CapacityOptions {
     std::string file, from, user, server;
     std::vector<ImaginedKeys> imagined;
     std::optional<uint64_t> search_bytes;
+    std::optional<int64_t> retention_ms;
     bool json = false;
     ServerOptions source;
 };
@@ -41,6 +42,7 @@ std::string usual_server() {
 
 Result<void> set_option(CapacityOptions& options, const std::string& name, const std::string& value) {
     constexpr double kMaxRate = 1e12;
+    constexpr int64_t kCenturyMs = int64_t{36'500} * 86'400'000;
     Demand& demand = options.demand;
     if (name == "--reads") return set_argument(demand.reads, number_argument(name, value, 0, kMaxRate));
     if (name == "--writes") return set_argument(demand.writes, number_argument(name, value, 0, kMaxRate));
@@ -51,6 +53,8 @@ Result<void> set_option(CapacityOptions& options, const std::string& name, const
     if (name == "--node-disk") return set_argument(demand.node_disk, size_argument(name, value, 1));
     if (name == "--search-memory")
         return set_argument(options.search_bytes.emplace(), size_argument(name, value, 0));
+    if (name == "--log-retention")
+        return set_argument(options.retention_ms.emplace(), duration_argument(name, value, 0, kCenturyMs));
     if (name == "--growth") return set_argument(demand.growth, percent_argument(name, value, 1e6));
     if (name == "--in-memory") return set_argument(demand.in_memory, percent_argument(name, value, 100));
     if (name == "--hot-slot") return set_argument(demand.hot_slot, percent_argument(name, value, 100));
@@ -74,7 +78,7 @@ Result<CapacityOptions> parse_capacity_options(const std::vector<std::string>& a
     line.option("--server", options.server);
     for (const char* name :
          {"--reads", "--writes", "--node-rate", "--node-memory", "--node-disk", "--growth", "--in-memory",
-          "--hot-slot", "--io-threads", "--replicas", "--search-memory", "--keys"})
+          "--hot-slot", "--io-threads", "--replicas", "--search-memory", "--log-retention", "--keys"})
         line.option(name,
                     [&options, name](const std::string& value) { return set_option(options, name, value); });
     options.source.add_to(line);
@@ -104,6 +108,19 @@ Result<double> measure_search(const CapacityOptions& options) {
     auto server = connect_to_source(options);
     if (!server) return fail(server.error());
     return search_memory_of(*server);
+}
+
+/// Without the option or a source that retains its log, a cluster has what conf/cluster.conf sets.
+double retention_seconds_of(const CapacityOptions& options) {
+    constexpr double kOfClusterConf = 26 * 3600;
+    if (options.retention_ms) return static_cast<double>(*options.retention_ms) / 1000;
+    if (!options.from.empty()) {
+        auto server = connect_to_source(options);
+        const auto reply = server ? server->call({"CONFIG", "GET", "log-retention"}) : fail(server.error());
+        if (const double seconds = reply ? std::atof((*reply)["log-retention"].text.c_str()) : 0; seconds > 0)
+            return seconds;
+    }
+    return options.demand.cluster ? kOfClusterConf : 0;
 }
 
 Result<std::vector<DataSample>> take_samples(const CapacityOptions& options) {
@@ -198,7 +215,9 @@ int run_capacity(const std::vector<std::string>& arguments) {
     if (data->search_bytes != 0)
         figures.push_back({"search_memory", data->search_bytes, Unit::bytes,
                            "for one copy of the search indexes; the other figures include it"});
-    const ClusterSize size = size_cluster(*data, options->demand);
+    Demand demand = options->demand;
+    demand.retention_seconds = retention_seconds_of(*options);
+    const ClusterSize size = size_cluster(*data, demand);
     figures.insert(figures.end(), size.figures.begin(), size.figures.end());
     print(figures, options->json);
     return size.nodes == 0 ? kExitDamaged : 0;

@@ -210,6 +210,7 @@ Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& si
         size.log_bytes += logged;
         size.value_bytes += group.payload_bytes * all;
         const double keys = group.keys * all;
+        if (kind.first != 0) size.unwritten_bytes += std::max(logged - keys * kPagedFrom, 0.0);
         size.expiring_keys += keys * expiring / static_cast<double>(group.kept.size());
         const bool paged = !cluster && kind.first != 0 && records / keys > kPagedFrom;
         if (paged) pages += records / kBytesOfPage;

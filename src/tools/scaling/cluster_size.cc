@@ -28,6 +28,11 @@ constexpr double kWrapping = 100;  // bytes around a value: the command's words,
 /// A shard is merged when its changes reach this share of its table. So a changed entry is rewritten five
 /// times.
 constexpr double kUnmerged = 0.2;
+/// The retained log has a base for each quarter of its time, and one from before it
+/// (engine/archive/retention).
+constexpr double kRetainedBases = 5, kRetainedTime = 1.25;
+/// By default the retained log may take half of the space that the data leaves free.
+constexpr double kRoomForRetained = 2;
 constexpr unsigned kMaxNodes = 256, kMinNodes = 3;
 
 /// The share of the records that the log and its index hold under steady writes.
@@ -70,7 +75,24 @@ double share_of_fullest(double unsplit, double copies, double nodes) {
 struct Load {
     double share = 1;  // of one copy
     double maxmemory = 0, memory = 0, disk = 0, commands = 0, network = 0, disk_writes = 0;
+    double data_disk = 0, saves_disk = 0, retained_log = 0;  // `disk` has room for these
 };
+
+/// `logged`: the bytes that the node's clients make it log in a second.
+void add_disk_space(Load& load, const DataSize& held, const Demand& demand, double logged) {
+    const double files =
+        kSpace * (held.log_bytes + kHintBytes * held.records) * share_in_log(demand.in_memory) +
+        tables_of(held, demand.in_memory);
+    // The search indexes' size is enough for two versions of the saved graphs, which hold only links.
+    load.data_disk = files + 4 * kSegmentBytes + kReserveBytes + held.search_bytes;
+    // A save writes the new dump.rdb before it removes the old one.
+    load.saves_disk = files + (demand.cluster ? 0 : 2 * held.value_bytes);
+    // A base takes space only for the files that compaction and merges have written and replaced since.
+    const double seconds = demand.retention_seconds * kRetainedTime;
+    load.retained_log =
+        logged * seconds + std::min(kRetainedBases * files, (load.disk_writes - logged) * seconds);
+    load.disk = load.data_disk + load.saves_disk + kRoomForRetained * load.retained_log;
+}
 
 Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     const double left = demand.cluster ? nodes - 1 : 1;
@@ -81,13 +103,10 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     DataSize held = data;
     for (double* part :
          {&held.keys, &held.expiring_keys, &held.records, &held.record_bytes, &held.index_bytes,
-          &held.log_bytes, &held.table_bytes, &held.table_index_bytes, &held.search_bytes})
+          &held.log_bytes, &held.table_bytes, &held.table_index_bytes, &held.search_bytes, &held.value_bytes})
         *part *= load.share * (1 + demand.growth);
     load.maxmemory = maxmemory_of(held, demand);
     load.memory = machine_memory_for(load.maxmemory);
-    load.disk = kSpace * (held.log_bytes + kHintBytes * held.records) * share_in_log(demand.in_memory) +
-                tables_of(held, demand.in_memory) + 4 * kSegmentBytes + kReserveBytes;
-    load.disk += held.search_bytes;  // enough for two versions of the saved graphs, which hold only links
     const double value = data.keys == 0 ? 0 : data.value_bytes / data.keys;
     const double writes = demand.writes * share_of_fullest(demand.hot_slot, copies, left);
     load.commands = demand.reads * share_of_fullest(demand.hot_slot, quorum, left) + writes;
@@ -96,9 +115,10 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     const double answered = demand.reads * share_of_fullest(demand.hot_slot, 1, left);
     load.network =
         (answered + writes + (demand.reads + demand.writes) * forwarded / left) * (value + kWrapping);
-    const double record = data.keys == 0 ? 0 : data.log_bytes / data.keys;
+    const double record = data.keys == 0 ? 0 : (data.log_bytes - data.unwritten_bytes) / data.keys;
     const double merged = data.keys == 0 ? 0 : tables_of(data, demand.in_memory) / data.keys / kUnmerged;
     load.disk_writes = writes * (record * kSpace + merged);
+    add_disk_space(load, held, demand, writes * record);
     return load;
 }
 
@@ -141,8 +161,26 @@ std::string why_none_suffice(const DataSize& data, const Demand& demand, unsigne
             "one key or hash tag has {:.0f} % of the data, which must fit on one node: split it, or raise "
             "--node-memory or --node-disk",
             share_of_largest_slot(data) * 100);
+    Demand forgetful = demand;
+    forgetful.retention_seconds = 0;
+    if (carries(load_of(data, forgetful, max_nodes), forgetful))
+        return "the retained log doesn't fit: lower --log-retention and back up more often, or raise "
+               "--node-disk";
     return fmt::format(
         "even {} such machines are not enough: raise --node-memory, --node-disk or --node-rate", max_nodes);
+}
+
+std::string why_so_much_log(const Demand& demand) {
+    if (demand.retention_seconds == 0)
+        return "none without log-retention: give --log-retention if you set it";
+    const bool in_hours = demand.retention_seconds >= 3600;
+    const std::string time =
+        fmt::format("{:g} {}", demand.retention_seconds / (in_hours ? 3600 : 1), in_hours ? "h" : "s");
+    if (demand.writes == 0) return fmt::format("log-retention keeps all writes of {}: give --writes", time);
+    return fmt::format(
+        "all writes of {} (--log-retention) and a quarter more, and the files that they replace. Set "
+        "log-retention-size to this, and the disk needs it only once",
+        time);
 }
 
 }  // namespace
@@ -193,7 +231,14 @@ ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
          fmt::format("{}{}: records, index{} and buffers{}", part, grown,
                      has_search ? ", search indexes" : "", cold)},
         {"disk_per_node", load.disk, Unit::bytes,
+         "the next two, and twice retained_log_per_node, since by default that may take half of the free "
+         "space"},
+        {"data_disk_per_node", load.data_disk, Unit::bytes,
          fmt::format("{}{}", disk, has_search ? "; and room for saved vector graphs" : "")},
+        {"saves_disk_per_node", load.saves_disk, Unit::bytes,
+         fmt::format("replaced files that a BGSAVE folder or a running torc backup keeps{}",
+                     demand.cluster ? "" : ", and two versions of dump.rdb")},
+        {"retained_log_per_node", load.retained_log, Unit::bytes, why_so_much_log(demand)},
         {"disk_writes_per_node", load.disk_writes, Unit::bytes_per_second,
          demand.in_memory == 1
              ? "each replica logs each write, and compaction rewrites it once"

@@ -22,6 +22,8 @@ struct DataSize {
     double expiring_keys = 0;
     double largest_slot_bytes = 0;  // the part of value_bytes in the largest key or hash tag
     double search_bytes = 0;        // of the search indexes, which are always in memory
+    /// The part of log_bytes that one write to each key doesn't log again: the rest of large collections.
+    double unwritten_bytes = 0;
 };
 
 struct Demand {
@@ -33,8 +35,9 @@ struct Demand {
     double in_memory = 1;          // part of the values that memory shall hold; the others are read from disk
     double node_memory = 0;        // bytes that a machine has for Torc; 0: as many as it takes
     double node_disk = 0;
-    double node_rate = 50'000;  // commands a second that one node can serve
-    double io_threads = 8;      // of each node
+    double node_rate = 50'000;     // commands a second that one node can serve
+    double io_threads = 8;         // of each node
+    double retention_seconds = 0;  // log-retention
 };
 
 struct Figure {

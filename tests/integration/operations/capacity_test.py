@@ -266,12 +266,30 @@ def check_printed_size_suffices(words):
     assert again.returncode == 0, again
 
 
+def check_retention(words):
+    """A server gets the writes of its whole log-retention at once."""
+    keys, writes = 1000, 18_000
+    with Workplace("capacity") as root:
+        node = Node(words.server, root, "retaining", ["--log-retention", "1h", "--segment-size", "1mb"])
+        with node.start().wait_ready().client(60) as client:
+            for _ in range(writes // keys):
+                client.pipeline([["SET", number, text(0, 1000)] for number in range(keys)], 100)
+        source = ["--from", f"127.0.0.1:{node.port}", "--single", "--writes", str(writes / 3600)]
+        planned = foretell(words, *source)["retained_log_per_node"]
+        wait_for("compaction drops the old values", lambda: figure(node, "log_retention_bytes") > planned / 3)
+        assert figure(node, "log_retention_bytes") < planned
+        assert foretell(words, *source, "--log-retention", "0")["retained_log_per_node"] == 0
+        node.kill()
+    of_cluster = foretell(words, "--keys", "1000:string", "--writes", "10000")
+    assert of_cluster["disk_per_node"] > 10_000 * 120 * 26 * 3600, of_cluster
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("server")
     parser.add_argument("torc")
     parser.add_argument("--megabytes", type=int, default=60, help="of data, for each shape")
-    parser.add_argument("--only", default="", help="one type, 'peak' or 'search'")
+    parser.add_argument("--only", default="", help="one type, 'peak', 'search' or 'retention'")
     parser.add_argument("--quick", action="store_true", help="each type once, small or large")
     words = parser.parse_args()
     good = True
@@ -285,6 +303,8 @@ def main():
     if words.only in ("", "search"):
         good &= check_search(words)
         check_search_on_a_ring(words)
+    if words.only in ("", "retention"):
+        check_retention(words)
     if not words.only:
         good &= check_sampled(words)
         check_hash_tag(words)

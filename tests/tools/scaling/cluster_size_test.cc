@@ -37,6 +37,39 @@ TEST(ClusterSize, WithThreeNodesEachHasAll) {
     for (const Figure& one : size.figures) EXPECT_FALSE(one.reason.empty()) << one.name;
 }
 
+TEST(ClusterSize, TheDiskHoldsTheRetainedLogUnderItsDefaultLimit) {
+    Demand demand{.writes = 10'000};
+    const double without = figure(size_cluster(some_data(), demand), "disk_per_node");
+    demand.retention_seconds = 26 * 3600;
+    const ClusterSize size = size_cluster(some_data(), demand);
+    const double retained = figure(size, "retained_log_per_node"), logged = 10'000.0 * 176 * 26 * 3600;
+    EXPECT_GT(retained, 1.25 * logged);
+    EXPECT_LE(retained, 2.5 * logged);
+    EXPECT_DOUBLE_EQ(figure(size, "disk_per_node"), without + 2 * retained);
+
+    demand.node_disk = 300 * kGb;
+    EXPECT_GT(size_cluster(some_data(), demand).nodes, 3u);
+    demand.hot_slot = 1;
+    EXPECT_EQ(size_cluster(some_data(), demand).nodes, 0u);
+}
+
+TEST(ClusterSize, AWriteToALargeCollectionRetainsOnlyAPartOfIt) {
+    DataSize data = some_data();
+    data.keys = 1000;
+    data.unwritten_bytes = data.log_bytes - data.keys * 4096;
+    const ClusterSize size = size_cluster(data, {.writes = 100, .retention_seconds = 3600});
+    EXPECT_LT(figure(size, "retained_log_per_node"), 4 * kGb);
+}
+
+TEST(ClusterSize, TheDiskHoldsASaveBesideTheData) {
+    const ClusterSize cluster = size_cluster(some_data(), {});
+    EXPECT_GT(figure(cluster, "disk_per_node"),
+              figure(cluster, "data_disk_per_node") + some_data().log_bytes);
+    const ClusterSize single = size_cluster(some_data(), {.replicas = 1, .cluster = false});
+    EXPECT_DOUBLE_EQ(figure(single, "disk_per_node"),
+                     figure(cluster, "disk_per_node") + 2 * some_data().value_bytes);
+}
+
 TEST(ClusterSize, SearchIndexesStayInMemoryAndSpreadWithTheKeys) {
     DataSize indexed = some_data();
     indexed.search_bytes = 10 * kGb;
