@@ -138,6 +138,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the last torc backup ended {{ $value | humanizeDuration }} ago"
 
+      # Later backups don't close a gap, so this fires for a day after the backup that has left it.
+      - alert: TorcBackupGap
+        expr: torc_backup_gap_age_seconds >= 0 < 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: torc backup left a gap in its history {{ $value | humanizeDuration }} ago"
+          description: "torc doctor names the times that can't be restored. Raise log-retention and log-retention-size, or back up more often."
+
+      - alert: TorcRestoreIncomplete
+        expr: torc_restore_waiting_prefixes > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: keys that were linearizable in its backup are still leaderless"
+          description: "Start the other nodes on their backups, or send TORC.RING LINEARIZABLE ADD for each prefix that the node's log names."
+
       # A new node gets the same time for its first backup. The offset covers a node that restarts often.
       # Remove this rule if you don't use `torc backup`.
       - alert: TorcBackupMissing

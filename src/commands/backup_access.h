@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/result.h"
@@ -35,10 +36,20 @@ class BackupAccess {
         uint64_t offset = 0, bytes = 0;
         bool wants_hash = false;  // 16 hex digits instead of the bytes
     };
+    /// Times that `torc backup` should have, but can't restore. Both are inclusive.
+    struct Gap {
+        int64_t from_ms = 0, until_ms = 0;
+    };
+    struct Shortfalls {
+        Gap last_gap;
+        int64_t gap_age_s = -1;         // since a backup has found it; -1: none has
+        uint64_t waiting_prefixes = 0;  // linearizable in the node's BGSAVE folder, but not yet in its ring
+    };
 
     virtual ~BackupAccess() = default;
 
     virtual Terms terms() const = 0;
+    virtual Shortfalls shortfalls() const = 0;
     /// Has a base taken for a `log-retention` that is about to be set, and keeps it for a few seconds after
     /// each call. Returns true once that attempt has ended.
     virtual bool prepare_retention() = 0;
@@ -50,8 +61,9 @@ class BackupAccess {
     /// The answer is the node's history (engine/archive/node_history.h). On the client's thread, as the next.
     virtual Result<void> begin_seal(ClientState& client, int64_t lease, const SealRequest& request) = 0;
     virtual Result<void> begin_read(ClientState& client, int64_t lease, RangeRequest request) = 0;
-    /// Saves the present time as that of a complete backup. The answer is empty; a disk error is only logged.
-    virtual Result<void> begin_done(ClientState& client, int64_t lease) = 0;
+    /// Saves the present time as that of a complete backup, and the gap that this backup has left. The answer
+    /// is empty; a disk error is only logged.
+    virtual Result<void> begin_done(ClientState& client, int64_t lease, std::optional<Gap> gap) = 0;
     virtual Result<std::string> take_answer(ClientState& client) = 0;
 
     /// On a cluster: sends the client an RDB file of all nodes' keys, or an error reply, and then unblocks

@@ -1,8 +1,10 @@
 #include "health/node_checks.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ctime>
 
 namespace torc {
 namespace {
@@ -138,6 +140,43 @@ void check_backup(const SurveyedNode& node, HealthFindings& findings) {
                      node.address);
 }
 
+std::string time_in_words(double unix_seconds) {
+    constexpr double kYear9999 = 253'402'300'799;
+    const auto seconds = static_cast<std::time_t>(std::clamp(unix_seconds, 0.0, kYear9999));
+    return fmt::format("{:%Y-%m-%dT%H:%M:%S}Z", fmt::gmtime(seconds));
+}
+
+void check_history(const SurveyedNode& node, HealthFindings& findings) {
+    constexpr std::string_view kRemedy =
+        "Raise log-retention and log-retention-size, or back up more often. torc capacity gives the sizes.";
+    // Later backups don't close a gap, so it is named for as long as the alert rule fires.
+    if (const double age = node.number("backup_gap_age_seconds");
+        node.has("backup_gap_age_seconds") && age >= 0 && age < 26 * 3600)
+        findings.add(
+            Severity::warning, HealthCheck::backup,
+            fmt::format("The history of torc backup has a gap from {} to {}, which can't be restored.",
+                        time_in_words(node.number("backup_gap_from_time")),
+                        time_in_words(node.number("backup_gap_until_time"))),
+            fmt::format("{} Back up a drained node before you stop it.", kRemedy), node.address);
+    // A running backup makes a node retain its log even without log-retention. The two times are rounded.
+    const double copied = node.number("last_backup_time");
+    if (copied > 0 && node.number("backup_leases") == 0 &&
+        node.number("log_retention_oldest_time") > copied + 2)
+        findings.add(Severity::warning, HealthCheck::backup,
+                     "The retained log begins after the last torc backup, so the next one may leave a gap.",
+                     fmt::format("Run torc backup now. {}", kRemedy), node.address);
+}
+
+void check_restore(const SurveyedNode& node, HealthFindings& findings) {
+    if (node.number("restore_waiting_prefixes") > 0)
+        findings.add(
+            Severity::critical, HealthCheck::consistency,
+            "Keys that were linearizable in the node's backup are still leaderless.",
+            "Start the other nodes on their backups. If the cluster is to stay smaller, send TORC.RING "
+            "LINEARIZABLE ADD for each prefix that the node's log names.",
+            node.address);
+}
+
 void check_links(const SurveyedNode& node, HealthFindings& findings) {
     if (node.number("members_relayed") > 0)
         findings.add(Severity::warning, HealthCheck::members,
@@ -154,7 +193,7 @@ void check_links(const SurveyedNode& node, HealthFindings& findings) {
 
 void check_node(const SurveyedNode& node, HealthFindings& findings) {
     for (const auto check : {check_disk, check_damage, check_import, check_memory, check_clients,
-                             check_passwords, check_backup, check_links})
+                             check_passwords, check_backup, check_history, check_restore, check_links})
         check(node, findings);
     check_certificates(node, findings);
 }

@@ -8,6 +8,7 @@
 #include "base/config/config.h"
 #include "base/time.h"
 #include "base/version.h"
+#include "commands/backup_access.h"
 #include "commands/cluster_view.h"
 #include "commands/diagnostics.h"
 #include "commands/node_view.h"
@@ -24,6 +25,11 @@ struct MetricSource {
     NodeView& node;
     const NodeFacts facts;
     const int64_t now_ms;
+
+    BackupAccess::Shortfalls backup_shortfalls() const {
+        const BackupAccess* const access = node.backup_access();
+        return access != nullptr ? access->shortfalls() : BackupAccess::Shortfalls();
+    }
 };
 
 struct ClusterSource {
@@ -150,6 +156,10 @@ constexpr MetricRow<MetricSource> kNodeRows[] = {
      [](const MetricSource& from) { return as_double(from.facts.persistence.last_backup_s); }},
     {"torc_last_backup_age_seconds", Kind::gauge, "Time since torc backup last copied this node; -1 if never.",
      [](const MetricSource& from) { return as_double(from.facts.persistence.copy_age_s); }},
+    {"torc_backup_gap_age_seconds", Kind::gauge, "Time since torc backup last left a gap in its history; -1 if never.",
+     [](const MetricSource& from) { return as_double(from.backup_shortfalls().gap_age_s); }},
+    {"torc_restore_waiting_prefixes", Kind::gauge, "Prefixes of a restored BGSAVE folder that aren't linearizable yet.",
+     [](const MetricSource& from) { return as_double(from.backup_shortfalls().waiting_prefixes); }},
     {"torc_log_retention_oldest_timestamp_seconds", Kind::gauge, "Unix time from which the log is retained, or 0.",
      [](const MetricSource& from) { return as_double(from.facts.persistence.retained_since_s); }},
     {"torc_log_retention_bytes", Kind::gauge, "Disk space that the retained log takes beside the data.",

@@ -188,6 +188,10 @@ void print_summary(const BackupSummary& summary) {
         summary.counts.copied_files, megabytes(summary.counts.reused_bytes));
     if (summary.removed_bytes != 0) line += fmt::format(", {} removed", megabytes(summary.removed_bytes));
     if (summary.has_damage) line += ". It has DAMAGED records or lacks files; --list names the files";
+    if (summary.gap)
+        line +=
+            ". The history has a GAP before it: raise log-retention and log-retention-size, or back up more "
+            "often";
     fmt::print("{}\n", line);
     std::fflush(stdout);
 }
@@ -204,7 +208,7 @@ Result<int> run_backups(const Options& options, BackupWriter& writer, Progress& 
             return fail(ErrorKind::refused, "interrupted; run the same command to continue");
         if (!summary && is_first) return fail(summary.error());
         if (!summary && !is_stopped) report_failure("backup", summary.error());
-        if (!options.follows) return summary->has_damage ? kExitDamaged : 0;
+        if (!options.follows) return summary->has_damage || summary->gap ? kExitDamaged : 0;
         while (!is_stopped && system_clock().monotonic_ns() < next_ns) {
             std::this_thread::sleep_for(std::chrono::milliseconds(50));
             writer.keep_alive();

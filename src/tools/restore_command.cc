@@ -48,6 +48,7 @@ class RestoreCommand {
     KeyFilter filter_;
     WriteRules rules_;
     FileRestore::FieldExpiry field_expiry_ = FileRestore::FieldExpiry::refuse;
+    SetupMode setup_mode_ = SetupMode::automatic;
     ServerAccess target_;
     uint64_t memory_bytes_ = std::min(kDefaultRestoreMemory, usable_memory_bytes() / 4);
     bool skips_damaged_ = false, has_skipped_ = false, allows_earlier_ = false;
@@ -88,6 +89,14 @@ void RestoreCommand::add_options(CommandLine& line) {
         if (!filter_.db) return usage_error("--db takes a number from 0 to 255");
         return {};
     });
+    line.option("--setup", [this](const std::string& value) -> Result<void> {
+        if (value != "add" && value != "replace" && value != "skip")
+            return usage_error("--setup takes add, replace or skip");
+        setup_mode_ = value == "add"       ? SetupMode::add
+                      : value == "replace" ? SetupMode::replace
+                                           : SetupMode::skip;
+        return {};
+    });
     line.option("--field-expiry", [this](const std::string& value) -> Result<void> {
         if (value != "drop" && value != "keep") return usage_error("--field-expiry takes drop or keep");
         field_expiry_ = value == "drop" ? FileRestore::FieldExpiry::drop : FileRestore::FieldExpiry::keep;
@@ -102,6 +111,8 @@ Result<void> RestoreCommand::parse(const std::vector<std::string>& arguments) {
     if (to_.empty()) return usage_error("missing --to HOST:PORT or --to FILE.rdb");
     if (is_to_file() && rules_.deletes_others)
         return usage_error("--delete-others is for a server, not a file");
+    if (is_to_file() && setup_mode_ != SetupMode::automatic)
+        return usage_error("--setup is for a server, not a file");
     if (!is_to_file() && field_expiry_ != FileRestore::FieldExpiry::refuse)
         return usage_error("--field-expiry is for a file, not a server");
     return {};
@@ -220,8 +231,10 @@ Result<RestoreReport> RestoreCommand::write(PastKeys& keys, const RestorePlan& p
             keys, {to_, filter_, plan.functions, plan.indexes, field_expiry_, rules_.is_dry_run, now_ms_},
             show);
     const size_t queue_bytes = std::min(kMaxRestoreQueueBytes, memory_bytes_ / 8);
-    auto report = restore_into_server(
-        keys, {target_, filter_, rules_, plan.functions, plan.indexes, source_.scratch(), queue_bytes}, show);
+    auto report = restore_into_server(keys,
+                                      {target_, filter_, rules_, plan.functions, plan.indexes, plan.setup,
+                                       setup_mode_, source_.scratch(), queue_bytes},
+                                      show);
     if (!report && !rules_.is_dry_run)
         report.error().message +=
             ". The target may have a part of the keys; it is safe to run the command again";
@@ -251,12 +264,14 @@ Result<int> RestoreCommand::run(const std::vector<std::string>& arguments) {
     if (!report) return fail(report.error());
 
     for (const std::string& line : report->lines(rules_.is_dry_run)) fmt::print("{}\n", line);
+    if (setup_mode_ != SetupMode::skip && filter_.takes_all())
+        for (const std::string& line : lacking_setup(planned->setup, is_to_file())) fmt::print("{}\n", line);
     const std::vector<std::string> losses = keys->losses();
     for (const std::string& loss : losses) fmt::print("Keys may be missing or outdated: {}\n", loss);
     if (!losses.empty() && rules_.deletes_others) fmt::print("So no other keys are deleted\n");
     if (rules_.is_dry_run) fmt::print("Nothing was changed (--dry-run)\n");
-    const bool is_whole =
-        !has_skipped_ && losses.empty() && report->damaged.count == 0 && report->refused.count == 0;
+    const bool is_whole = !has_skipped_ && losses.empty() && report->damaged.count == 0 &&
+                          report->refused.count == 0 && report->setup_refused.count == 0;
     return is_whole ? 0 : kExitDamaged;
 }
 

@@ -11,6 +11,7 @@
 #include "engine/format/pages.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
+#include "export/backup_setup.h"
 #include "export/function_file.h"
 #include "export/index_file.h"
 #include "keyspace/entries/position_records.h"
@@ -82,6 +83,9 @@ std::vector<CheckFinding> check_state_files(Disk& disk, const DirectoryFiles& fi
         report(kFunctionFileName, sources.error());
     if (const auto indexes = load_index_file(disk, files.directory); !indexes)
         report(kIndexCatalogFileName, indexes.error());
+    for (const std::string_view name : {kBackupSetupName, kRestoredSetupName})
+        if (const auto setup = load_setup_file(disk, files.directory, name); !setup)
+            report(name, setup.error());
     for (const std::string_view name : kClusterFiles)
         if (const auto bytes = load_cluster_file(disk, files.directory, name); !bytes)
             report(name, bytes.error());

@@ -127,6 +127,13 @@ TEST_F(DiagnosisTest, EachFaultHasItsFinding) {
         {"password_required:0", "warning password;"},
         {"last_backup_age_seconds:-1", "warning backup;"},
         {"last_backup_age_seconds:100000", "warning backup;"},
+        {"backup_gap_age_seconds:-1", ""},
+        {"backup_gap_age_seconds:0\nbackup_gap_until_time:9223372036854775807", "warning backup;"},
+        {"backup_gap_age_seconds:100000", ""},
+        {"last_backup_time:1000\nlog_retention_oldest_time:1001", ""},
+        {"last_backup_time:1000\nlog_retention_oldest_time:2000", "warning backup;"},
+        {"last_backup_time:1000\nlog_retention_oldest_time:2000\nbackup_leases:1", ""},
+        {"restore_waiting_prefixes:1", "critical consistency;"},
     };
     for (const auto& [info, expected] : kCases) {
         form(3);

@@ -20,7 +20,7 @@ constexpr CommandDoc kDocs[] = {
      .summary = "Records that a backup of this node is complete.",
      .since = "7.2.4",
      .complexity = "O(1)",
-     .arguments = "lease:integer"},
+     .arguments = "lease:integer gap:block=GAP?(from:integer until:integer)"},
     {.name = "torc.backup|hash",
      .summary = "Returns the hash of a range of an archived file.",
      .since = "7.2.4",

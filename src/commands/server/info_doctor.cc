@@ -6,6 +6,7 @@
 #include "base/config/config.h"
 #include "base/text/readable.h"
 #include "commands/acl/user_table.h"
+#include "commands/backup_access.h"
 #include "commands/cluster_view.h"
 
 namespace torc {
@@ -49,6 +50,15 @@ void write_key_spread(const ClusterView& cluster, InfoText& out) {
 }
 
 }  // namespace
+
+void write_backup_shortfalls(NodeView& node, InfoText& out) {
+    const BackupAccess* const access = node.backup_access();
+    const auto shortfalls = access != nullptr ? access->shortfalls() : BackupAccess::Shortfalls();
+    out.field("backup_gap_from_time", shortfalls.last_gap.from_ms / 1000);
+    out.field("backup_gap_until_time", (shortfalls.last_gap.until_ms + 999) / 1000);
+    out.field("backup_gap_age_seconds", shortfalls.gap_age_s);
+    out.field("restore_waiting_prefixes", shortfalls.waiting_prefixes);
+}
 
 void write_doctor_section(NodeView& node, InfoText& out) {
     out.section("Doctor");

@@ -7,5 +7,7 @@
 namespace torc {
 
 void write_doctor_section(NodeView& node, InfoText& out);
+/// The fields on gaps in the history of `torc backup`, and on a restore that isn't complete yet.
+void write_backup_shortfalls(NodeView& node, InfoText& out);
 
 }  // namespace torc

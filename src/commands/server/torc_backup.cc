@@ -101,7 +101,14 @@ void close_lease(Call& call, BackupAccess& access) {
 }
 
 void done(Call& call, BackupAccess& access) {
-    await_answer(call, access.begin_done(call.client, lease_of(call)), reply_done);
+    std::optional<BackupAccess::Gap> gap;
+    if (call.args.size() != 3) {
+        if (call.args.size() != 6 || !word_is(call.args[3], "gap")) return call.reply.error(errors::kSyntax);
+        gap = {parse_integer(call.args[4]).value_or(0), parse_integer(call.args[5]).value_or(0)};
+        if (gap->from_ms <= 0 || gap->until_ms < gap->from_ms || gap->until_ms >= int64_t{1} << 48)
+            return call.reply.error("ERR a gap is two Unix times in milliseconds, the earlier one first");
+    }
+    await_answer(call, access.begin_done(call.client, lease_of(call), gap), reply_done);
 }
 
 void seal(Call& call, BackupAccess& access) {
@@ -146,8 +153,8 @@ void help(Call& call) {
         "    Return the hash of a range of a file.",
         "RENEW <lease>",
         "    Extend the lease.",
-        "DONE <lease>",
-        "    Record that a backup is complete, for last_backup_time in INFO.",
+        "DONE <lease> [GAP <from> <until>]",
+        "    Record for INFO that a backup is complete, and which times it can't restore.",
         "CLOSE <lease>",
         "    End the lease.",
     };
@@ -158,7 +165,7 @@ constexpr uint64_t kCopying = kAdmin | kNoScript | kNoMulti | kStale;
 
 constexpr CommandSpec kSubcommands[] = {
     {"close", 3, kCopying, kAdminSlow, {}, with_access<close_lease>},
-    {"done", 3, kCopying, kAdminSlow, {}, with_access<done>},
+    {"done", -3, kCopying, kAdminSlow, {}, with_access<done>},
     {"hash", 7, kCopying, kAdminSlow, {}, with_access<read_range<true>>},
     {"help", 2, kLoading | kStale, kCatSlow, {}, help},
     {"nodes", 2, kCopying, kAdminSlow, {}, with_access<nodes>},

@@ -332,7 +332,10 @@ Result<void> Archive::store() {
     if (!history_.chains.empty())
         stored = disk_.sync_directory(archive_folder(segments_.directory(), history_.chains.back().id));
     TORC_CRASH_POINT("archive.before_chains");
-    if (stored) stored = replace_file(disk_, path_in(path_, kChainsFileName), encode_node_history(history_));
+    // The notes have the hashes of passwords.
+    if (stored)
+        stored = replace_file(disk_, path_in(path_, kChainsFileName), encode_node_history(history_),
+                              Readers::owner);
     if (stored) return {};
     log_warning("The retained log is removed: {}", stored.error().message);
     drop_all();

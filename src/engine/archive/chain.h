@@ -76,7 +76,7 @@ struct Chain {
     bool is_ended = false;             // nothing will be appended
     std::vector<ChainBase> bases;      // oldest first, as all of these; each lies at a position of the chain
     std::vector<ChainSegment> log;     // without a gap from `start` on
-    std::vector<ChainNote> functions;  // encode_saved_indexes(), and then the reply of FUNCTION DUMP
+    std::vector<ChainNote> functions;  // the setup, the search indexes, and the reply of FUNCTION DUMP
     std::vector<ChainNote> rings;      // as encode_ring() returns them, and MisdatedTimes
 
     ChainPosition end() const;

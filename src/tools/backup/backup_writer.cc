@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "engine/format/segment_file.h"
@@ -69,10 +70,9 @@ Result<BackupSummary> BackupWriter::run(std::optional<int64_t> keep_ms) {
     Plans plans = plan(*histories, max_age_ms);
     const auto counts = copy(plans, *histories);
     if (!counts) return fail(counts.error());
-    const int64_t previous_ms = last_restorable_ms(catalog_);
     auto summary = commit(std::move(plans));
     if (!summary) return summary;
-    warn_of_gaps(previous_ms);
+    has_kept_leases_ = true;
     summary->counts = *counts;
     const auto removed = remove_old(summary->time_ms - keep_ms.value_or(0), keep_ms.has_value());
     if (!removed) return fail(removed.error());
@@ -173,6 +173,7 @@ Result<BackupSummary> BackupWriter::commit(Plans plans) {
     summary.nodes = plans.size();
     summary.missing_nodes = nodes_.missing().size();
     summary.time_ms = INT64_MAX;
+    const int64_t previous_ms = last_restorable_ms(catalog_);
     Catalog next = catalog_;
     for (auto& [node, planned] : plans) {
         apply_plan(next, std::move(planned));
@@ -184,30 +185,32 @@ Result<BackupSummary> BackupWriter::commit(Plans plans) {
         return fail(stored.error());
     catalog_ = std::move(next);
     const auto moment = moment_at(catalog_, summary.time_ms);
+    summary.gap = warn_of_gaps(previous_ms);
     for (const auto& [node, planned] : plans) {
         NodeLink& link = *nodes_.links().at(node);
         link.note_copied(last_chain_of(catalog_, node)->chain.end().lsn);
-        if (moment) (void)link.report_done();
+        if (moment) (void)link.report_done(summary.gap);
     }
     if (!moment) return fail(ErrorKind::refused, "the backup is incomplete: " + moment.error().message);
     return summary;
 }
 
-/// A gap is normal where the nodes keep no log between runs. plan() reports the gaps of a single server.
-void BackupWriter::warn_of_gaps(int64_t since_ms) const {
+/// Nodes without log-retention keep no log between two runs of the tool, so gaps are normal there.
+std::optional<TimeWindow> BackupWriter::warn_of_gaps(int64_t since_ms) const {
     const bool retains = std::ranges::any_of(
         nodes_.links(), [](const auto& link) { return link.second->description().retention_seconds != 0; });
+    if (since_ms == 0 || (!retains && !has_kept_leases_)) return std::nullopt;
+    std::optional<TimeWindow> all;
     const std::vector<TimeWindow> windows = restorable_windows(catalog_);
-    for (size_t i = 1; catalog_.is_cluster && i < windows.size(); ++i) {
-        const int64_t from_ms = windows[i - 1].until_ms + 1;
-        const auto spans_gap = [&](const CatalogChain& entry) {
-            return entry.chain.covers(from_ms) && entry.chain.covers(windows[i].from_ms);
-        };
-        if (from_ms <= since_ms || (!retains && std::ranges::none_of(catalog_.chains, spans_gap))) continue;
+    for (const auto& [before, after] : std::views::pairwise(windows)) {
+        const TimeWindow gap{before.until_ms + 1, after.from_ms - 1};
+        if (gap.from_ms <= since_ms) continue;
         context_.on_warning(fmt::format("the history has a gap from {} to {}, which can't be restored: {}",
-                                        iso_time(from_ms), iso_time(windows[i].from_ms - 1),
-                                        moment_at(catalog_, from_ms).error().message));
+                                        iso_time(gap.from_ms), iso_time(gap.until_ms),
+                                        moment_at(catalog_, gap.from_ms).error().message));
+        all = TimeWindow{all.value_or(gap).from_ms, gap.until_ms};
     }
+    return all;
 }
 
 Result<uint64_t> BackupWriter::prune(int64_t from_ms) {

@@ -22,6 +22,8 @@ struct BackupSummary {
     CopyCounts counts;
     uint64_t removed_bytes = 0;
     bool has_damage = false;  // some of its files were damaged on their nodes
+    /// From the first to the last time since the previous backup that should be restorable, but isn't.
+    std::optional<TimeWindow> gap;
 };
 
 class BackupWriter {
@@ -42,7 +44,7 @@ class BackupWriter {
 
     Result<void> connect();
     void end_chains_with_missing_files();
-    void warn_of_gaps(int64_t since_ms) const;
+    std::optional<TimeWindow> warn_of_gaps(int64_t since_ms) const;
     Plans plan(const NodeGroup::Histories& histories, int64_t max_age_ms);
     /// Removes the plans of nodes that fail. An error is the local disk's, or that of the last node.
     Result<CopyCounts> copy(Plans& plans, const NodeGroup::Histories& histories);
@@ -55,6 +57,7 @@ class BackupWriter {
     Catalog catalog_;
     NodeGroup nodes_;
     bool is_first_run_ = true;
+    bool has_kept_leases_ = false;  // since an earlier complete run
 };
 
 }  // namespace torc

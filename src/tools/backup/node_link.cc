@@ -124,7 +124,15 @@ Result<NodeHistory> NodeLink::seal(bool with_base) {
     return history;
 }
 
-Result<void> NodeLink::report_done() {
+Result<void> NodeLink::report_done(const std::optional<TimeWindow>& gap) {
+    if (gap) {
+        const auto reply = ask({"TORC.BACKUP", "DONE", lease_, "GAP", std::to_string(gap->from_ms),
+                                std::to_string(gap->until_ms)});
+        if (reply) return {};
+        // Release 0.5 records no gaps.
+        if (!reply.error().message.contains("wrong number of arguments")) return fail(reply.error());
+        has_failed_ = false;
+    }
     const auto reply = ask({"TORC.BACKUP", "DONE", lease_});
     return reply ? Result<void>() : fail(reply.error());
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "resp/reply_tree.h"
 #include "tools/backup/archive_source.h"
 #include "tools/backup/copy_context.h"
+#include "tools/backup/moments.h"
 
 namespace torc {
 
@@ -53,7 +55,8 @@ class NodeLink final : public ArchiveSource {
     Result<NodeHistory> seal(bool with_base);
     /// With the next seal(), the node may drop its log up to here.
     void note_copied(Lsn lsn) { copied_ = lsn; }
-    Result<void> report_done();
+    /// `gap`: the times that this backup should have, but can't restore.
+    Result<void> report_done(const std::optional<TimeWindow>& gap);
     /// Renews the lease if it hasn't been used for a while. Does nothing inside another call of this link.
     void keep_alive();
 

@@ -25,6 +25,7 @@ Result<NotedDefinitions> agreed_definitions(const std::vector<PlannedNode>& node
     NotedDefinitions agreed;
     for (const PlannedNode& node : nodes) {
         std::string_view note = node.files.functions;
+        (void)take_setup_note(note);
         std::vector<SavedIndex> indexes = take_saved_indexes(note);
         auto sources = note.empty() ? std::vector<std::string>() : read_functions(note);
         if (!sources)
@@ -35,6 +36,23 @@ Result<NotedDefinitions> agreed_definitions(const std::vector<PlannedNode>& node
         if (count > votes[agreed]) agreed = std::move(noted);
     }
     return agreed;
+}
+
+/// The nodes' configurations may differ, and during an upgrade only some of them record their setup.
+std::optional<NodeSetup> agreed_setup(const std::vector<PlannedNode>& nodes) {
+    std::map<NodeSetup, unsigned> votes;
+    for (const PlannedNode& node : nodes) {
+        std::string_view note = node.files.functions;
+        if (const auto setup = take_setup_note(note)) ++votes[*setup];
+    }
+    if (votes.empty()) return std::nullopt;
+    // At a tie, more users or settings win.
+    return std::ranges::max_element(
+               votes, {},
+               [](const auto& vote) {
+                   return std::pair(vote.second, vote.first.users.size() + vote.first.settings.size());
+               })
+        ->first;
 }
 
 /// Adds what of `index` has a free name.
@@ -79,6 +97,7 @@ Result<RestorePlan> plan_restore(const std::string& directory, const Catalog& ca
     if (!definitions) return fail(definitions.error());
     plan.functions = std::move(definitions->functions);
     plan.indexes = std::move(definitions->indexes);
+    plan.setup = {catalog.source_id, agreed_setup(plan.nodes), found->ring.value_or(RingState())};
     return plan;
 }
 
@@ -92,6 +111,7 @@ void add_just_dropped_indexes(const Catalog& catalog, RestorePlan& plan) {
              chain->chain.functions | std::views::pairwise | std::views::reverse) {
             if (later.time_ms > moment_ms || later.time_ms < moment_ms - kJustBeforeMs) continue;
             std::string_view note = earlier.bytes;
+            (void)take_setup_note(note);
             for (SavedIndex& index : take_saved_indexes(note))
                 add_unless_taken(std::move(index), plan.indexes);
         }

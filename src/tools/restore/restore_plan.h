@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "rdb/saved_index.h"
 #include "tools/backup/moments.h"
+#include "tools/restore/past_setup.h"
 
 namespace torc {
 
@@ -24,6 +25,7 @@ struct RestorePlan {
     std::shared_ptr<const RingTable> ring;  // null for a single server
     std::vector<std::string> functions;
     std::vector<SavedIndex> indexes;
+    PastSetup setup;
     std::vector<NodeId> missing;  // members that hold keys, but whose logs don't reach the moment
 };
 

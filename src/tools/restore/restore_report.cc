@@ -32,6 +32,21 @@ constexpr ReportLine kReportLines[] = {
      "search indexes or aliases differ in the target and would be kept (--replace overwrites them)"},
     {&RestoreReport::indexes_deleted, "other search indexes or aliases deleted",
      "other search indexes or aliases would be deleted"},
+    {&RestoreReport::users_written, "ACL users restored", "ACL users would be restored"},
+    {&RestoreReport::prefixes_written, "prefixes made linearizable", "prefixes would be made linearizable"},
+    {&RestoreReport::settings_written,
+     "settings restored on all nodes until their next start (put them into the configuration files)",
+     "settings would be restored on all nodes until their next start"},
+    {&RestoreReport::rules_written, "co-location commands sent", "co-location commands would be sent"},
+    {&RestoreReport::setup_missing,
+     "parts of the setup are missing in the target (--setup add restores them)",
+     "parts of the setup are missing in the target (--setup add restores them)"},
+    {&RestoreReport::setup_kept,
+     "parts of the setup differ in the target and were kept (--setup replace overwrites them)",
+     "parts of the setup differ in the target and would be kept (--setup replace overwrites them)"},
+    {&RestoreReport::setup_refused,
+     "parts of the setup were refused by the target (--setup skip leaves them out)",
+     "parts of the setup were refused by the target (--setup skip leaves them out)"},
 };
 
 }  // namespace
@@ -61,6 +76,7 @@ bool RestoreReport::admits(unsigned db, std::string_view key, const PastValue& v
 void RestoreReport::add(const RestoreReport& other) {
     for (const ReportLine& line : kReportLines) (this->*line.count).add(other.*line.count);
     expired_fields += other.expired_fields;
+    remarks.insert(remarks.end(), other.remarks.begin(), other.remarks.end());
 }
 
 std::vector<std::string> RestoreReport::lines(bool is_dry_run) const {
@@ -77,6 +93,7 @@ std::vector<std::string> RestoreReport::lines(bool is_dry_run) const {
     if (expired_fields != 0)
         lines.push_back(fmt::format("{} fields of hashes have expired since and {} skipped", expired_fields,
                                     is_dry_run ? "would be" : "were"));
+    lines.insert(lines.end(), remarks.begin(), remarks.end());
     return lines;
 }
 

@@ -35,6 +35,9 @@ struct RestoreReport {
     uint64_t expired_fields = 0;
     NamedCount libraries_written, libraries_kept, libraries_deleted;
     NamedCount indexes_written, indexes_kept, indexes_deleted;
+    NamedCount users_written, prefixes_written, settings_written, rules_written;  // of the setup
+    NamedCount setup_missing, setup_kept, setup_refused;  // the target lacks it, has it otherwise, refuses it
+    std::vector<std::string> remarks;                     // whole lines
 
     /// Counts what is left out of the value. Returns false if that is all of it.
     bool admits(unsigned db, std::string_view key, const PastValue& value);

@@ -257,6 +257,11 @@ Result<RestoreReport> TargetRestorer::run(const PastKeys::Progress& progress) {
     const auto hello = link_.call(0, {"HELLO"});
     const auto info = link_.call(0, {"INFO", "cluster"});
     is_cluster_ = info ? is_cluster_info(info->text) : hello && (*hello)["mode"].text == "cluster";
+    SetupRestorer setup(link_, restore_.setup,
+                        {restore_.setup_mode, restore_.filter.takes_all(), rules_.is_dry_run, is_cluster_,
+                         restore_.target.login().user},
+                        report_);
+    if (auto done = setup.before_keys(); !done) return fail(done.error());
     if (auto done = restore_functions(); !done) return fail(done.error());
     if (restore_.filter.takes_indexes())
         if (auto done = restore_indexes(link_, restore_.indexes, rules_, report_); !done)
@@ -264,6 +269,7 @@ Result<RestoreReport> TargetRestorer::run(const PastKeys::Progress& progress) {
     if (auto done = restore_keys(progress); !done) return fail(done.error());
     if (rules_.deletes_others && keys_.losses().empty())
         if (auto done = delete_others(); !done) return fail(done.error());
+    if (auto done = setup.after_keys(); !done) return fail(done.error());
     return report_;
 }
 

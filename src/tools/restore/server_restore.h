@@ -1,5 +1,5 @@
-// Restores past keys into a running server or cluster: first the functions and search indexes, then the keys,
-// and then it deletes the others if it may.
+// Restores past keys into a running server or cluster: first the levels, functions and search indexes, then
+// the keys. Then it deletes the others if it may, and restores the ACL users.
 //
 // The target gets plain values by ordinary commands. Cells would lose against the tombstones of the very
 // deletion that is to be undone. A restore isn't atomic, and is safe to repeat.
@@ -13,6 +13,7 @@
 #include "rdb/saved_index.h"
 #include "tools/restore/key_batch.h"
 #include "tools/restore/past_keys.h"
+#include "tools/restore/setup_restore.h"
 
 namespace torc {
 
@@ -22,6 +23,8 @@ struct ServerRestore {
     WriteRules rules;
     std::vector<std::string> functions;
     std::vector<SavedIndex> indexes;
+    PastSetup setup;
+    SetupMode setup_mode = SetupMode::automatic;
     std::string scratch;     // a folder for working files
     size_t queue_bytes = 0;  // see BatchSender
 };

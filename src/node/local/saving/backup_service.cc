@@ -15,12 +15,10 @@
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 #include "rdb/function_payload.h"
-#include "resp/number.h"
 
 namespace torc {
 namespace {
 
-constexpr std::string_view kLastBackupFileName = "last-backup";
 constexpr int64_t kKeepEarlyBaseNs = 5'000'000'000;
 
 Result<std::string> read_archived_range(ArchiveKeeper& keeper, const std::string& directory,
@@ -39,10 +37,12 @@ Result<std::string> read_archived_range(ArchiveKeeper& keeper, const std::string
 
 BackupService::BackupService(NodeCore& node)
     : node_(node),
+      last_backup_(node.environment.disk, node.environment.clock),
       leases_(node.environment.clock,
               node.environment.random_seed + static_cast<uint64_t>(node.environment.clock.wall_us())) {}
 
 void BackupService::start(bool has_gaps) {
+    note_setup();
     std::string definitions;
     {
         const std::lock_guard guard(mutex_);
@@ -50,15 +50,13 @@ void BackupService::start(bool has_gaps) {
         definitions = dumped_definitions();
     }
     keeper_.start(has_gaps, std::move(definitions));
-    const std::string path = path_in(node_.store->segments().directory(), kLastBackupFileName);
-    if (!node_.environment.disk.exists(path)) return;
-    const std::string text = read_file(node_.environment.disk, path).value_or("");
-    done_ms_ = std::max<int64_t>(parse_integer(text).value_or(0), 0);
+    last_backup_.open(node_.store->segments().directory());
 }
 
 // ---- the maintenance thread
 
 bool BackupService::step(bool is_disk_short) {
+    restored_setup_.step();
     archive_definitions();
     serve_seals();
     std::optional<Lsn> pinned_from;
@@ -79,7 +77,19 @@ bool BackupService::step(bool is_disk_short) {
     return !is_disk_short && keeper_.has_chains();
 }
 
+/// Users and settings change in many places, also by other nodes' messages, so they are compared here.
+void BackupService::note_setup() {
+    NodeSetup::Texts settings = settings_of_setup(node_.config);
+    const uint64_t generation = node_.users.generation();
+    if (std::exchange(users_generation_, generation) == generation && settings == setup_.settings) return;
+    setup_ = {users_of_setup(node_.users), std::move(settings)};
+    const std::lock_guard guard(mutex_);
+    encoded_setup_ = encode_setup_note(setup_);
+    note_definitions();
+}
+
 void BackupService::archive_definitions() {
+    note_setup();
     std::vector<ChainNote> notes;
     {
         const std::lock_guard guard(mutex_);
@@ -95,6 +105,7 @@ void BackupService::serve_seals() {
         wanted.swap(wanted_seals_);
     }
     if (wanted.empty()) return;
+    archive_definitions();  // a change before the request must be dated before the seal
     const auto sealed = keeper_.seal(std::ranges::any_of(wanted, &WantedSeal::with_base));
     archive_definitions();
     Result<std::string> answer = keeper_.encoded_history();
@@ -123,7 +134,7 @@ bool BackupService::serve_early_base() {
 // ---- any thread
 
 void BackupService::add_facts(PersistenceFacts& facts) const {
-    const int64_t done_ms = done_ms_.load();
+    const int64_t done_ms = last_backup_.times().done_ms;
     facts.copied_at_s = done_ms / 1000;
     if (done_ms != 0)
         facts.copy_age_s = std::max<int64_t>(node_.environment.clock.wall_ms() - done_ms, 0) / 1000;
@@ -135,6 +146,12 @@ void BackupService::add_facts(PersistenceFacts& facts) const {
 
 BackupAccess::Terms BackupService::terms() const {
     return {archive_owner(node_), node_.wants_log(), std::stoll(node_.config.text("log-retention"))};
+}
+
+BackupAccess::Shortfalls BackupService::shortfalls() const {
+    const LastBackup::Times times = last_backup_.times();
+    const int64_t gap_age_ms = std::max<int64_t>(node_.environment.clock.wall_ms() - times.gap_found_ms, 0);
+    return {times.gap, times.gap_found_ms == 0 ? -1 : gap_age_ms / 1000, restored_setup_.waiting_prefixes()};
 }
 
 bool BackupService::prepare_retention() {
@@ -163,7 +180,7 @@ std::string BackupService::dumped_definitions() const {
     std::vector<std::string_view> sources;
     sources.reserve(libraries.size());
     for (const auto& library : libraries) sources.emplace_back(library->code);
-    return encoded_indexes_ + dump_functions(sources, true);
+    return encoded_setup_ + encoded_indexes_ + dump_functions(sources, true);
 }
 
 void BackupService::note_functions() {
@@ -219,20 +236,11 @@ Result<void> BackupService::begin_read(ClientState& client, int64_t lease, Range
     });
 }
 
-Result<void> BackupService::begin_done(ClientState& client, int64_t lease) {
-    return answer_from_disk_pool(client, lease, [this] {
-        store_done_time();
+Result<void> BackupService::begin_done(ClientState& client, int64_t lease, std::optional<Gap> gap) {
+    return answer_from_disk_pool(client, lease, [this, gap] {
+        last_backup_.note(gap);
         return std::string();
     });
-}
-
-void BackupService::store_done_time() {
-    const std::lock_guard guard(done_file_mutex_);
-    const int64_t done_ms = node_.environment.clock.wall_ms();
-    const std::string path = path_in(node_.store->segments().directory(), kLastBackupFileName);
-    if (const auto stored = replace_file(node_.environment.disk, path, std::to_string(done_ms)); !stored)
-        log_warning("{}", stored.error().message);
-    done_ms_ = done_ms;
 }
 
 Result<void> BackupService::answer_from_disk_pool(ClientState& client, int64_t lease,

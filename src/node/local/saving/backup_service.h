@@ -4,7 +4,6 @@
 // Thread rule: any thread, except where a call says otherwise.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -18,6 +17,8 @@
 #include "commands/node_facts.h"
 #include "node/local/saving/archive_keeper.h"
 #include "node/local/saving/backup_leases.h"
+#include "node/local/saving/last_backup.h"
+#include "node/local/saving/restored_setup.h"
 
 namespace torc {
 
@@ -31,19 +32,21 @@ class BackupService final : public BackupAccess {
     /// archive may free disk space.
     bool step(bool is_disk_short);
     ArchiveKeeper& keeper() { return keeper_; }
+    RestoredSetup& restored_setup() { return restored_setup_; }
     void add_facts(PersistenceFacts& facts) const;
     /// Does the work of begin_cluster_rdb(), which needs a thread. Set it before any client connects.
     using RdbSender = std::function<Result<void>(ClientState&)>;
     void set_rdb_sender(RdbSender sender) { rdb_sender_ = std::move(sender); }
 
     Terms terms() const override;
+    Shortfalls shortfalls() const override;
     bool prepare_retention() override;
     Result<int64_t> open_lease(int64_t seconds) override;
     Result<void> renew_lease(int64_t lease) override;
     Result<void> close_lease(int64_t lease) override;
     Result<void> begin_seal(ClientState& client, int64_t lease, const SealRequest& request) override;
     Result<void> begin_read(ClientState& client, int64_t lease, RangeRequest request) override;
-    Result<void> begin_done(ClientState& client, int64_t lease) override;
+    Result<void> begin_done(ClientState& client, int64_t lease, std::optional<Gap> gap) override;
     Result<std::string> take_answer(ClientState& client) override;
     Result<void> begin_cluster_rdb(ClientState& client) override;
     void note_functions() override;
@@ -71,16 +74,18 @@ class BackupService final : public BackupAccess {
     /// The caller of these two holds mutex_.
     std::string dumped_definitions() const;
     void note_definitions();
+    void note_setup();
     void archive_definitions();
     void serve_seals();
     bool serve_early_base();
-    void store_done_time();
 
     NodeCore& node_;
     ArchiveKeeper keeper_{node_};
     RdbSender rdb_sender_;
-    std::atomic<int64_t> done_ms_{0};
-    std::mutex done_file_mutex_;  // several backups may end at once
+    LastBackup last_backup_;
+    RestoredSetup restored_setup_{node_};
+    NodeSetup setup_;  // as last noted; the maintenance thread's, as the next
+    uint64_t users_generation_ = 0;
 
     mutable std::mutex mutex_;  // for all below; never held during I/O
     BackupLeases leases_;
@@ -89,7 +94,7 @@ class BackupService final : public BackupAccess {
     bool has_tried_early_base_ = false;
     uint64_t tickets_ = 0;
     std::vector<WantedSeal> wanted_seals_;
-    std::string encoded_indexes_;
+    std::string encoded_setup_, encoded_indexes_;
     std::vector<ChainNote> definition_notes_;  // that the archive doesn't have yet
 };
 
