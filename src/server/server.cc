@@ -385,6 +385,7 @@ int Server::run() {
         node_->parts().faces.backup_access()->set_rdb_sender(
             [this](ClientState& client) { return cluster_rdb_->begin(client); });
     }
+    node_->parts().faces.backups().folders().watch_for_readers();
     migrator_ = std::make_unique<Migrator>(node_->core(), *loops_.front(), [this] {
         return bus_tls() != nullptr ? tls_contexts_.for_connecting() : nullptr;
     });

@@ -7,10 +7,12 @@
 #include <chrono>
 #include <ctime>
 #include <memory>
+#include <set>
 #include <thread>
 #include <tuple>
 
 #include "base/crash_point.h"
+#include "base/text/ascii.h"
 #include "engine/format/manifest.h"
 #include "engine/format/own_files.h"
 #include "engine/format/segment_file.h"
@@ -83,6 +85,16 @@ Result<void> remove_all_drafts(Disk& disk, const std::string& parent) {
     return {};
 }
 
+/// The segments and tables that the backup's manifest lists, but that its folder lacks.
+std::set<std::string> files_missing_in(Disk& disk, const std::string& backup) {
+    const Manifest manifest = load_manifest(disk, backup).value_or(Manifest());
+    std::set<std::string> names;
+    for (const ManifestSegment& segment : manifest.segments) names.insert(segment_file_name(segment.id));
+    for (const ManifestTable& table : manifest.tables) names.insert(table_file_name(table.id));
+    std::erase_if(names, [&](const std::string& name) { return disk.exists(path_in(backup, name)); });
+    return names;
+}
+
 std::string folder_of(const std::string& path) {
     const size_t slash = path.rfind('/');
     return slash == std::string::npos ? "." : path.substr(0, slash);
@@ -120,19 +132,27 @@ Result<Manifest> present_manifest(SegmentSet& segments) {
     return manifest;
 }
 
-Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::string& newest, size_t keep) {
-    const std::string parent = folder_of(newest);
-    auto names = disk.list(parent);
-    if (!names) return names;
-    std::erase_if(*names, [&](const auto& name) {
-        const std::string path = path_in(parent, name);
-        return !is_backup_name(name) || path == newest || !load_manifest(disk, path);
+std::vector<std::string> list_backups(Disk& disk, const std::string& data_directory) {
+    const std::string parent = path_in(data_directory, "backups");
+    std::vector<std::string> names = disk.list(parent).value_or(std::vector<std::string>());
+    std::erase_if(names, [&](const std::string& name) {
+        return !is_backup_name(name) || !load_manifest(disk, path_in(parent, name));
     });
     // By time, and then by the number behind it.
-    std::ranges::sort(*names, {}, [](const std::string& name) { return std::tuple(name.substr(0, 15), name.size(), name); });
-    std::vector<std::string> removed;
-    for (size_t i = 0; i < names->size() && names->size() - i >= keep; ++i) {
-        const std::string path = path_in(parent, (*names)[i]);
+    std::ranges::sort(names, {}, [](const std::string& name) { return std::tuple(name.substr(0, 15), name.size(), name); });
+    for (std::string& name : names) name = path_in(parent, name);
+    return names;
+}
+
+Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::string& newest, size_t keep,
+                                                    const std::function<bool(const std::string&)>& is_spared) {
+    const std::string parent = folder_of(newest);
+    std::vector<std::string> older = list_backups(disk, folder_of(parent)), removed;
+    if (std::erase(older, newest) == 0) return removed;
+    const std::set<std::string> lost = files_missing_in(disk, newest);
+    for (size_t i = 0; i < older.size() && older.size() - i >= keep; ++i) {
+        const std::string& path = older[i];
+        if (is_spared(path) || (!lost.empty() && !std::ranges::includes(files_missing_in(disk, path), lost))) continue;
         const auto lock = disk.lock_directory(path);
         if (!lock && lock.error().kind == ErrorKind::busy) continue;
         // As a draft first, so that a crash leaves nothing that passes for a backup.
@@ -146,11 +166,14 @@ Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::strin
 }
 
 std::string backup_path(Disk& disk, const std::string& data_directory, int64_t wall_ms) {
-    const std::time_t seconds = wall_ms / 1000;
-    const std::string base = fmt::format("{}/backups/{:%Y%m%d-%H%M%S}", data_directory, fmt::gmtime(seconds));
-    std::string path = base;
-    for (unsigned n = 2; disk.exists(path); ++n) path = fmt::format("{}-{}", base, n);
-    return path;
+    const std::string parent = path_in(data_directory, "backups");
+    const std::string time = fmt::format("{:%Y%m%d-%H%M%S}", fmt::gmtime(std::time_t{wall_ms / 1000}));
+    // The number of a removed backup isn't used again, so that the names stay in order.
+    uint64_t last = 0;
+    for (const std::string& name : disk.list(parent).value_or(std::vector<std::string>()))
+        if (name.starts_with(time) && is_backup_name(name))
+            last = std::max(last, name == time ? 1 : parse_digits(name.substr(time.size() + 1)).value_or(0));
+    return path_in(parent, last == 0 ? time : fmt::format("{}-{}", time, last + 1));
 }
 
 Result<std::unique_ptr<BackupJob>> BackupJob::begin(SegmentSet& segments, Log& log, const std::string& target,

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -59,6 +60,8 @@ class BackupJob {
     /// Removes the unfinished backup.
     void abandon();
     const BackupReport& report() const { return report_; }
+    /// The unfinished folder. Files that the caller writes there before the last step become part of the backup.
+    const std::string& draft() const { return draft_; }
 
   private:
     BackupJob(Disk& disk, const std::string& target) : disk_(disk), draft_(target + ".tmp"), copies_(disk) {
@@ -74,10 +77,15 @@ class BackupJob {
     BackupReport report_;
 };
 
-/// Removes the oldest backups beside `newest`, a path from backup_path(), until `keep` are left. `newest`
-/// itself stays, and so does a backup that a server or `torc check` is using. A folder without a readable
-/// manifest is no backup. Returns the paths that it removed.
-Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::string& newest, size_t keep);
+/// The paths of the backups that still have their names from backup_path(), oldest first. A folder without a
+/// readable manifest is no backup.
+std::vector<std::string> list_backups(Disk& disk, const std::string& data_directory);
+
+/// Removes the oldest backups beside `newest`, a path from backup_path(), until `keep` are left. These stay:
+/// `newest`, those on which a server runs, those for which `is_spared` is true, and those that may have a file
+/// that `newest` lacks. All stay if `newest` is gone. Returns the paths that it removed.
+Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::string& newest, size_t keep,
+                                                    const std::function<bool(const std::string&)>& is_spared);
 
 /// Closes the active segment, and seals everything that the log has taken before the call. Thread rule: as
 /// for BackupJob::begin().

@@ -7,6 +7,7 @@
 
 #include "engine/check/directory_check.h"
 #include "engine/check/directory_files.h"
+#include "engine/format/segment_file.h"
 #include "tests/engine/linkless_disk.h"
 #include "tests/engine/make_backup.h"
 #include "tests/engine/mini_store.h"
@@ -80,6 +81,34 @@ TEST(Backup, StaysAsItIsWhateverTheServerDoesAfterwards) {
     EXPECT_EQ(scene.store.contents().size(), 99u);
 }
 
+bool spares_none(const std::string& /*folder*/) {
+    return false;
+}
+
+TEST(Backup, NoneIsRemovedForANewestThatIsGoneOrLacksItsFiles) {
+    Scene scene;
+    const std::string whole = "data/backups/20261122-100000", lacking = "data/backups/20261122-110000";
+    for (const std::string& path : {whole, lacking}) ASSERT_TRUE(scene.backup(path));
+    EXPECT_TRUE(remove_old_backups(scene.disk, kTarget, 1, spares_none)->empty());
+    ASSERT_TRUE(scene.backup());
+    const std::string file = "/" + segment_file_name(load_manifest(scene.disk, whole)->segments.front().id);
+    ASSERT_TRUE(scene.disk.remove(lacking + file));
+    ASSERT_TRUE(scene.disk.remove(kTarget + file));
+    EXPECT_THAT(*remove_old_backups(scene.disk, kTarget, 1, spares_none), ::testing::ElementsAre(lacking));
+    EXPECT_EQ(scene.restored(whole), scene.expected);
+}
+
+TEST(Backup, TheNameOfARemovedOneIsNotUsedAgain) {
+    Scene scene;
+    const std::string first = backup_path(scene.disk, "data", 0);
+    for (const char* suffix : {"", "-2", "-3"}) {
+        const std::string path = backup_path(scene.disk, "data", 0);
+        ASSERT_EQ(path, first + suffix);
+        ASSERT_TRUE(scene.backup(path));
+        ASSERT_TRUE(remove_old_backups(scene.disk, path, 1, spares_none));
+    }
+}
+
 TEST(Backup, OldOnesAreRemovedExceptThoseInUseAndTheNewest) {
     Scene scene;
     // The newest has the earliest name, as after the clock was set back.
@@ -88,7 +117,7 @@ TEST(Backup, OldOnesAreRemovedExceptThoseInUseAndTheNewest) {
         ASSERT_TRUE(scene.backup(std::string("data/backups/") + name));
     ASSERT_TRUE(scene.disk.make_directory("data/backups/20261122-140000-2/archive/inner"));
     const auto in_use = scene.disk.lock_directory("data/backups/20261122-130000");
-    EXPECT_EQ(remove_old_backups(scene.disk, kTarget, 2)->size(), 2u);
+    EXPECT_EQ(remove_old_backups(scene.disk, kTarget, 2, spares_none)->size(), 2u);
     EXPECT_THAT(scene.disk.list("data/backups").value(),
                 ::testing::ElementsAre("20261122-120000", "20261122-130000", "20261122-140000-10", "mine"));
 }

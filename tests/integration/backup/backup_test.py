@@ -199,8 +199,9 @@ class Short(BackupCase):
         with node.client() as client:
             replies = client.pipeline([("TORC.BACKUP", *words) for words in (
                 ("OPEN", 0), ("SEAL", 5), ("SEAL", lease, "COPIED"), ("READ", lease, 1, "MANIFEST", 0, 1),
-                ("READ", lease, 1, "0" * 16 + ".seg", 0, 1), ("READ", lease, 1, "0" * 16 + ".seg", 0, 1 << 30))])
-        self.assertEqual([reply.code for reply in replies], ["ERR", "NOLEASE", "ERR", "ERR", "ERR", "ERR"])
+                ("READ", lease, 1, "0" * 16 + ".seg", 0, 1), ("READ", lease, 1, "0" * 16 + ".seg", 0, 1 << 30),
+                ("DONE", lease, "GAP"), ("DONE", lease, "GAP", 2, 1), ("DONE", lease, "GAP", 1, (1 << 63) - 1))])
+        self.assertEqual([reply.code for reply in replies], ["ERR", "NOLEASE", *["ERR"] * 7])
 
     def test_the_time_of_a_backup_survives_an_immediate_crash(self):
         node = self.node()
@@ -212,8 +213,55 @@ class Short(BackupCase):
         node.start().wait_ready()
         self.assertIn(figure(node, "last_backup_age_seconds"), range(60))
 
-    def test_bgsave_keeps_as_many_folders_as_it_is_told(self):
+    def test_repeated_saves_take_the_space_of_one(self):
+        node = self.node(*SMALL)
+        for letter in "abcdefgh":
+            pairs = self.fill(node, 1000, letter)
+            node.call("SAVE")
+        folder, = pathlib.Path(node.directory, "backups").iterdir()
+        shutil.copytree(folder, os.path.join(self.root, "copy"))
+        self.assertEqual(strings(self.node(name="copy")), pairs)
+
+    def test_a_save_spares_folders_that_are_renamed_read_used_or_of_an_earlier_release(self):
         node = self.node()
+        self.fill(node, 10)
+        parent = pathlib.Path(node.directory, "backups")
+
+        def save():
+            before = set(parent.glob("*"))
+            node.call("SAVE")
+            folder, = set(parent.iterdir()) - before
+            return folder
+
+        renamed = save().rename(parent / "before-the-upgrade")
+        earlier = save()
+        (earlier / "backup-setup").unlink()
+        used = save()
+        self.node(name=str(used.relative_to(self.root))).terminate()
+        read = save()
+        with open(next(read.glob("*.seg")), "rb"):
+            save()
+            newest = save()
+            self.assertEqual(set(parent.glob("*/")), {renamed, earlier, used, read, newest})
+        self.assertIn("no ACL users", said(self.node(name=str(earlier.relative_to(self.root)))))
+
+    def test_a_gap_fails_the_backup_and_the_doctor_names_it(self):
+        node = self.node(*RETAINING, "--log-retention-size", "1mb")
+        self.copy(node)
+        self.assertEqual(figure(node, "backup_gap_age_seconds"), -1)
+        first_s = figure(node, "log_retention_oldest_time")
+        letters = itertools.cycle("ab")
+        wait_for("the log outgrows its limit", lambda: self.fill(node, 1000, next(letters)) and
+                 figure(node, "log_retention_oldest_time") > first_s + 1)
+        self.assertRegex(self.copy(node, status=1), "(?s)has a GAP.*the history has a gap from 20")
+        self.copy(node)
+        node.kill()
+        node.start().wait_ready()
+        self.assertIn(figure(node, "backup_gap_age_seconds"), range(60))
+        self.assertRegex(self.torc("doctor", address(node), status=1), r"\[backup\] .* has a gap from 20")
+
+    def test_bgsave_keeps_as_many_folders_as_it_is_told(self):
+        node = self.node("--bgsave-keep", "0")
         folder = os.path.join(node.directory, "backups")
         for _ in range(3):
             node.call("SAVE")
@@ -294,7 +342,7 @@ class SingleServer(BackupCase):
         self.copy(node)
         twin = self.node(*RETAINING, name="copy")
         other = self.fill(twin, 500, "c")
-        self.copy(twin)
+        self.copy(twin, status=1)
         first, second = self.windows()
         self.expect("the original", original, "--at", first[-1])
         self.expect("the copy", other, "--at", second[-1])
@@ -306,7 +354,7 @@ class SingleServer(BackupCase):
         node.call("CONFIG", "SET", "appendonly", "no")
         pairs = self.fill(node, 100, "b")
         node.call("CONFIG", "SET", "appendonly", "yes")
-        self.assertIn("doesn't have its log from", self.copy(node))
+        self.assertIn("doesn't have its log from", self.copy(node, status=1))
         self.assertEqual(len(self.windows()), 2)
         self.expect("log switched on again", pairs)
 
@@ -351,6 +399,7 @@ class SingleServer(BackupCase):
         time.sleep(2.5)
         follower.send_signal(signal.SIGINT)
         self.assertEqual(follower.wait(), 0)
+        self.assertIn(figure(node, "backup_gap_age_seconds"), range(60))
         for moment, pairs in states[:2]:
             self.expect("between two rounds", pairs, "--at", moment)
         wait_for("the archive is removed", lambda: not os.path.exists(node.directory + "/archive"))
@@ -392,14 +441,17 @@ class Alerts(BackupCase):
         growing, never = f"0+60x{minutes}", f"-1+0x{minutes}"
         series = {"stale": (growing, growing), "fresh": (f"9+0x{minutes}", growing), "never": (never, growing),
                   "restarting": (never, f"9+0x{minutes}"), "new": ("_x1500 -1+0x120", "_x1500 0+60x120")}
-        firing = {"stale": "TorcBackupTooOld", "never": "TorcBackupMissing", "restarting": "TorcBackupMissing"}
+        gaps = {"stale": growing, "fresh": f"0+1x{minutes}", "never": never}
+        firing = {"stale": "TorcBackupTooOld", "never": "TorcBackupMissing", "restarting": "TorcBackupMissing",
+                  "fresh": "TorcBackupGap"}
         rules = pathlib.Path(__file__).resolve().parents[3] / "conf/prometheus-alerts.yml"
         path = pathlib.Path(self.root, "alerts.json")
         path.write_text(json.dumps({"rule_files": [str(rules)], "tests": [{
             "interval": "1m",
             "input_series": [{"series": f'torc_{metric}_seconds{{instance="{node}"}}', "values": values}
                              for node, both in series.items()
-                             for metric, values in zip(("last_backup_age", "uptime"), both)],
+                             for metric, values in zip(("last_backup_age", "uptime", "backup_gap_age"),
+                                                       (*both, gaps.get(node, never)))],
             "promql_expr_test": [{
                 "expr": 'sum by (instance, alertname) (ALERTS{alertname=~"TorcBackup.*"})', "eval_time": "27h",
                 "exp_samples": [{"labels": f'{{instance="{node}", alertname="{alert}"}}', "value": 1}

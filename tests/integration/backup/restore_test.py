@@ -9,6 +9,7 @@ import os
 import pathlib
 import random
 import re
+import shutil
 import subprocess
 import sys
 import threading
@@ -209,6 +210,160 @@ class Short(RestoreCase):
                 write()
                 self.assertEqual(path.stat().st_mode & 0o777, mode)
             path.unlink()
+
+
+APP = ("ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+get", "(~other:* +set)")
+POLICY = "cart: strict=yes"
+
+
+def users(node):
+    return node.call("ACL", "LIST")
+
+
+def prefixes(node):
+    return node.call("TORC.RING", "LINEARIZABLE", "LIST")
+
+
+class SetupCase(RestoreCase):
+    def protected_cluster(self, count, *options):
+        cluster = self.cluster("source", count, "--key-policy", POLICY, *options)
+        self.run_all(cluster.nodes[0], [APP, ("TORC.RING", "LINEARIZABLE", "ADD", "lock:")])
+        self.fill(cluster.nodes[0], 20, "lock:")
+        return cluster
+
+    def copy_save(self, node, name):
+        node.call("SAVE")
+        folder, = pathlib.Path(node.directory, "backups").iterdir()
+        shutil.copytree(folder, os.path.join(self.root, name))
+
+
+class Setup(SetupCase):
+    """The ACL users, levels and settings that go with the keys."""
+
+    def test_a_new_server_gets_the_users_and_keeps_its_own(self):
+        source = self.node("source")
+        self.run_all(source, [APP, ("ACL", "SETUSER", "both", "on", ">old"), ("SET", "app:key", 1)])
+        self.backup(source)
+        acl_file = pathlib.Path(self.root, "users.acl")
+        acl_file.write_text("user both on >new\n")
+        target = self.node("target", "--aclfile", str(acl_file))
+        before = users(target)
+        for options in ["--dry-run"], ["--setup", "skip"], ["--match", "app:*"]:
+            self.restore(target, *options)
+            self.assertEqual(users(target), before, options)
+        self.assertRegex(self.restore(target, "--replace"), '(?s)1 ACL users restored: "app".*kept.*"user both"')
+        target.kill()
+        self.assertEqual(users(target.start().wait_ready()), [users(source)[0], *before])
+        self.restore(target, "--setup", "replace")
+        self.assertEqual(users(target), users(source))
+        self.assertIn("can't hold the backup's ACL users",
+                      self.torc("restore", self.backup_dir, "--to", self.root + "/dump.rdb"))
+
+    def test_keys_that_needed_a_password_still_do(self):
+        source, target = self.node("source"), self.node("target")
+        source.call("CONFIG", "SET", "requirepass", "secret")
+        self.environment["REDISCLI_AUTH"] = "secret"
+        self.backup(source)
+        del self.environment["REDISCLI_AUTH"]
+        self.assertIn("CONFIG REWRITE", self.restore(target))
+        with target.client() as client:
+            refusal, login = client.pipeline([("GET", "key"), ("AUTH", "secret")])
+        self.assertEqual((refusal.code, login), ("NOAUTH", b"OK"))
+
+    def test_undoing_a_flush_brings_no_revoked_user_back(self):
+        node = self.node("node", *RETAINING)
+        self.run_all(node, [APP, ("SET", "key", 1)])
+        self.backup(node)
+        at = moment()
+        self.run_all(node, [("FLUSHALL",), ("ACL", "DELUSER", "app")])
+        undo = ("restore", "--from", address(node), "--to", address(node), "--at", at, "--replace")
+        self.assertIn('(--setup add restores them): "user app"', self.torc(*undo))
+        self.assertEqual((node.call("GET", "key"), node.call("ACL", "USERS")), (b"1", [b"default"]))
+        self.torc(*undo, "--setup", "add")
+        self.assertEqual(node.call("ACL", "USERS"), [b"app", b"default"])
+        self.assertEqual(os.stat(os.path.join(node.directory, "archive/CHAINS")).st_mode & 0o077, 0)
+
+    def test_a_refused_user_fails_the_restore(self):
+        source, target = self.node("source"), self.node("target")
+        source.call(*APP)
+        self.backup(source)
+        target.call("ACL", "SETUSER", "default", "-acl")
+        self.assertIn("--setup skip", self.restore(target, status=1))
+        self.assertIn("--setup takes", self.restore(target, "--setup", "all", status=2))
+
+    def test_a_new_cluster_gets_the_levels_policies_and_users(self):
+        source = self.protected_cluster(1, "--cluster-coordinators", "one").nodes[0]
+        self.backup(source)
+        refusing = self.cluster("refusing", 1, "--key-policy", "lock: replication-factor=1").nodes[0]
+        self.assertIn("can't give them that level", self.restore(refusing, status=2))
+        self.assertEqual(refusing.call("DBSIZE"), 0)
+        nodes = self.cluster("target", 2).nodes
+        self.assertIn("linearizable prefix 'lock:'", self.restore(nodes[0], "--match", "lock:1"))
+        self.assertEqual(prefixes(nodes[0]), [])
+        self.restore(nodes[0])
+        for node in nodes:
+            wait_for("the setup arrives", lambda: (prefixes(node), users(node)) == ([b"lock:"], users(source)))
+            self.assertEqual(node.call("CONFIG", "GET", "key-policy")[1], POLICY.encode())
+        self.assertEqual(nodes[0].ring()["groups"], 1)
+        self.expect("linearizable keys", nodes[1], contents(source))
+
+    def test_a_server_on_a_bgsave_folder_keeps_its_users_until_the_configuration_has_them(self):
+        source = self.node("source")
+        self.run_all(source, [APP, ("ACL", "SETUSER", "both", "on", ">old"), ("ACL", "SETUSER", "revoked", "on")])
+        self.copy_save(source, "copy")
+        acl_file = pathlib.Path(self.root, "users.acl")
+        acl_file.write_text("user both on >new\n")
+        copy = self.node("copy", "--aclfile", str(acl_file))
+        self.assertEqual([ours == theirs for ours, theirs in zip(users(copy), users(source))],
+                         [True, False, True, True])
+        copy.call("ACL", "DELUSER", "revoked")
+        copy.terminate()
+        self.assertEqual(copy.start().wait_ready().call("ACL", "USERS"), [b"app", b"both", b"default"])
+        copy.call("ACL", "SAVE")
+        copy.terminate()
+        acl_file.write_text("")
+        self.assertEqual(copy.start().wait_ready().call("ACL", "USERS"), [b"default"])
+
+    def test_a_bgsave_folder_with_all_keys_founds_a_cluster_with_its_setup(self):
+        source = self.protected_cluster(1, "--cluster-coordinators", "one").nodes[0]
+        self.copy_save(source, "copy1")
+        copy = Cluster(self.server, self.root, PATIENT, "copy", provisional=True).add()
+        self.addCleanup(copy.kill)
+        self.assertEqual((users(copy), copy.call("CONFIG", "GET", "key-policy")[1]), (users(source), POLICY.encode()))
+        wait_for("the prefix is linearizable", lambda: prefixes(copy) == [b"lock:"])
+        self.assertEqual(copy.ring()["groups"], 1)
+        self.expect("a BGSAVE folder", copy, contents(source))
+
+
+class ShardedSetup(SetupCase):
+    OPTIONS = ("--replication-factor", "1", "--cluster-coordinators", "auto")
+
+    def test_the_prefixes_wait_until_all_bgsave_folders_have_joined(self):
+        source = self.protected_cluster(2, *self.OPTIONS)
+        for number, node in enumerate(source.nodes, 1):
+            self.copy_save(node, f"copy{number}")
+        before, listed = contents(source.nodes[0]), users(source.nodes[0])
+        source.stop()
+        copy = self.cluster("copy", 1, *self.OPTIONS)
+        first = copy.nodes[0]
+        self.assertIn("are still leaderless", self.torc("doctor", address(first), status=1))
+        first.terminate()
+        first.start().wait_ready()
+        second = copy.add()
+        wait_for("the prefix is linearizable", lambda: prefixes(second) == [b"lock:"], 90)
+        wait_for("nothing waits", lambda: figure(first, "restore_waiting_prefixes") == 0)
+        self.assertEqual(users(second), listed)
+        copy.wait_for_leaders()
+        self.expect("two BGSAVE folders", second, before)
+
+    def test_manual_colocation_rules_are_restored(self):
+        source = self.cluster("source", 2, *self.OPTIONS).nodes[0]
+        source.call("TORC.RING", "COLOCATE", "AUTO", "OFF")
+        source.call("TORC.RING", "COLOCATE", "ADD", "queue:*", "queues")
+        self.backup(source)
+        target = self.cluster("target", 2, *self.OPTIONS).nodes[0]
+        self.restore(target)
+        self.assertRegex(str(target.call("TORC.RING", "COLOCATE", "LIST")), r"off.*queue:\*.*queues")
 
 
 class UnderLoad(RestoreCase):
@@ -518,7 +673,8 @@ class Clusters(RestoreCase):
         for node in drained:
             node.kill()
         self.assertNotIn("torc backup:", self.backup(first))
-        self.assertIn("the history has a gap", self.torc("backup", late_dir, "--from", address(first)))
+        self.assertIn("the history has a gap", self.torc("backup", late_dir, "--from", address(first), status=1))
+        self.assertIn("has a gap from", self.torc("doctor", address(first), status=0))
         self.torc("restore", late_dir, "--to", address(target), "--at", at, "--replace", "--delete-others", status=2)
         self.expect("a refused restore", target, before)
 

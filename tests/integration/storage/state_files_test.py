@@ -35,7 +35,8 @@ class StateFiles(ServersCase):
         self.assertIn("all good", check(directory).stdout)
         reported = set()
         for path in pathlib.Path(directory).iterdir():
-            if not path.name.startswith(("cluster-", "functions", "search-indexes")) or path.stat().st_size == 0:
+            is_small = path.name.startswith(("cluster-", "functions", "search-indexes", "backup-setup"))
+            if not is_small or path.stat().st_size == 0:
                 continue
             node = self.new_node(SERVER, f"{spoil.__name__}-{path.name}", *options)
             shutil.copytree(directory, node.directory, dirs_exist_ok=True)
@@ -80,7 +81,7 @@ class StateFiles(ServersCase):
         node.call("SAVE")
         node.terminate()
         [backup] = pathlib.Path(node.directory, "backups").iterdir()
-        self.assertEqual(self.reported_files(backup, *CLUSTER), {"cluster-numbering"})
+        self.assertEqual(self.reported_files(backup, *CLUSTER), {"cluster-numbering", "backup-setup"})
 
 
 if __name__ == "__main__":

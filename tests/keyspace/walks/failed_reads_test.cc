@@ -140,7 +140,7 @@ TEST_F(FailedReads, ASaveWithoutATableWritesTheRestAndKeepsOlderCopies) {
     EXPECT_EQ(saved("dump.rdb"), rest);
     EXPECT_EQ(saved("dump.rdb.before-loss"), all_);
     const std::vector<std::string> backups = disk->list(path_of("backups")).value();
-    ASSERT_EQ(backups.size(), 3U);
+    ASSERT_EQ(backups.size(), 2U);  // the last whole one, and the newest
 
     RdbWriter out([](std::string_view) { return Result<void>(); });
     const auto newest =

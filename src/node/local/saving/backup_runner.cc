@@ -15,6 +15,7 @@
 #include "node/local/saving/rdb_file.h"
 #include "node/local/saving/rdb_save.h"
 #include "node/local/saving/redis_files.h"
+#include "node/local/saving/restored_setup.h"
 #include "node/local/saving/save_points.h"
 
 namespace torc {
@@ -71,6 +72,7 @@ Result<bool> BackupRunner::start_backup(bool schedule) {
 }
 
 bool BackupRunner::run_if_wanted() {
+    folders_.step();
     if (wanted_.exchange(false))
         begin_save(true);
     else if (point_wanted_.exchange(false) && backup_ == nullptr && rdb_ == nullptr &&
@@ -169,6 +171,10 @@ Result<void> BackupRunner::begin_backup() {
                       : fail(logged.error());
     if (only_for_this) (void)node_.store->set_log_enabled(node_.wants_log());
     if (!job) return fail(job.error());
+    if (auto saved = save_setup_in((*job)->draft(), node_); !saved) {
+        (*job)->abandon();
+        return saved;
+    }
     backup_ = std::move(*job);
     return {};
 }
@@ -192,13 +198,7 @@ void BackupRunner::note_backup(const BackupReport& made) {
             made.path, name);
         rewrite_if_open(*node_.store, name);
     }
-    if (lacks_keys_) return;  // an older backup may have the only copy of those files
-    if (const size_t keep = std::stoull(node_.config.text("bgsave-keep")); keep != 0) {
-        const auto removed = remove_old_backups(node_.environment.disk, made.path, keep);
-        if (!removed) log_warning("bgsave-keep: {}", removed.error().message);
-        for (const std::string& path : removed.value_or(std::vector<std::string>()))
-            log_notice("bgsave-keep: {} is removed", path);
-    }
+    folders_.note_newest(made.path);
 }
 
 void BackupRunner::end_save(const Result<void>& saved) {

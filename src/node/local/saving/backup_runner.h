@@ -15,6 +15,7 @@
 #include <string>
 
 #include "commands/persistence.h"
+#include "node/local/saving/backup_folders.h"
 
 namespace torc {
 
@@ -48,6 +49,8 @@ class BackupRunner final : public Persistence {
     uint64_t changes_at_save() const { return changes_at_save_.load(); }
     bool last_save_ok() const { return last_save_ok_.load(); }
     uint64_t saves() const { return saves_.load(); }
+
+    BackupFolders& folders() { return folders_; }
 
     /// From Node::sync_step(), which syncs the log when a save point is reached and says what came of it.
     bool save_is_due();
@@ -83,6 +86,7 @@ class BackupRunner final : public Persistence {
     std::mutex retire_mutex_;
 
     // ---- the save that is under way, or was the last one; the maintenance thread's
+    BackupFolders folders_{node_};
     std::unique_ptr<BackupJob> backup_;  // comes before rdb_
     std::unique_ptr<RdbSave> rdb_;
     bool is_backup_ = false, lacks_keys_ = false;
