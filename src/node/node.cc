@@ -266,6 +266,7 @@ Result<void> Node::shutdown() {
     if (core_->shared_users) core_->shared_users->store_last_changes();
     if (core_->shared_functions) core_->shared_functions->store_last_changes();
     if (parts_->search) parts_->search->shut_down();
+    parts_->faces.backup_access()->restored_setup().store_changes();
     if (core_->store == nullptr || loading() || core_->leaves_unsaved.load()) return {};
     parts_->faces.backups().save_rdb_at_exit();
     if (core_->store->log_enabled()) core_->store->checkpoint();  // spares the next start the deltas
@@ -371,6 +372,8 @@ Result<void> Node::open() {
         parts_->clock_file->restore();
         require_log_at_start();
     }
+    RestoredSetup& restored_setup = parts_->faces.backup_access()->restored_setup();
+    restored_setup.warn_of_earlier_backup();
     if (auto opened = open_store(); !opened) return opened;
     follow_configured_primary(core_->follow, core_->config);
     watch_settings();
@@ -381,6 +384,7 @@ Result<void> Node::open() {
     warn_if_requirepass_is_replaced(core_->users, core_->config);
     if (auto functions = parts_->faces.functions().open(); !functions) return functions;
     if (auto opened = open_cluster(); !opened) return opened;
+    if (auto opened = restored_setup.open(); !opened) return opened;
     parts_->search = std::make_unique<SearchService>(*core_);
     core_->search = parts_->search.get();
     core_->indexer = &parts_->search->indexer();

@@ -45,7 +45,7 @@ diagnoses, backs up and restores running servers, and sizes, scales and verifies
                            a server or cluster retains. TIME: 2026-03-01T14:02:00Z, 14:02 (local), "10 minutes ago".
                            Keys of the target are overwritten only with --replace, and deleted only with
                            --delete-others. More options: [--user NAME] [--field-expiry drop|keep] [--scratch DIR]
-                           [--memory 512mb] [--skip-damaged] [--allow-earlier]
+                           [--memory 512mb] [--skip-damaged] [--allow-earlier] [--setup add|replace|skip]
   torc deletions DIR|--from HOST:PORT [--since TIME] [--min-keys 100] [--user NAME] [--scratch DIR]
                            list flushes and mass deletions, each with the --at that restores the moment before it
   torc capacity FILE | --from HOST:PORT [--user NAME] | --keys COUNT:TYPE[:key=B,value=B,field=B,elements=N]...
@@ -53,7 +53,8 @@ diagnoses, backs up and restores running servers, and sizes, scales and verifies
                            that you describe. Options:
                            [--replicas 3] [--reads PER_SECOND] [--writes PER_SECOND] [--growth PERCENT]
                            [--in-memory PERCENT] [--node-memory SIZE] [--node-disk SIZE] [--node-rate PER_SECOND]
-                           [--hot-slot PERCENT] [--search-memory SIZE] [--io-threads 8] [--single] [--json]
+                           [--hot-slot PERCENT] [--search-memory SIZE] [--log-retention 26h] [--io-threads 8]
+                           [--single] [--json]
   torc autoscale FILE [--dry-run]
                            watch a cluster, and start and stop machines by the rules and commands in FILE
   torc drain [HOST:PORT] [--user NAME] [--finish]

@@ -247,8 +247,8 @@ torc_test(NAME process.min_replicas LABELS process TIMEOUT 240 COMMAND ${python}
 
 # ---- backup: torc backup and torc restore
 set(restore_test ${python} ${here}/backup/restore_test.py ${server} ${tool})
-torc_test(NAME process.restore LABELS process TIMEOUT 120 COMMAND ${restore_test} Short)
-torc_test(FULL NAME process.restore_all LABELS process TIMEOUT 900 ALSO asan COMMAND ${restore_test} Options Clusters UnderLoad)
+torc_test(NAME process.restore LABELS process TIMEOUT 120 COMMAND ${restore_test} Short Setup)
+torc_test(FULL NAME process.restore_all LABELS process TIMEOUT 900 ALSO asan COMMAND ${restore_test} Options Clusters ShardedSetup UnderLoad)
 torc_test(FULL NAME process.restore_memory LABELS process TIMEOUT 300 COMMAND ${restore_test} Memory)
 set(backup_test ${python} ${here}/backup/backup_test.py ${server} ${tool})
 torc_test(NAME process.backup LABELS process TIMEOUT 120 COMMAND ${backup_test} Short FullDisk)

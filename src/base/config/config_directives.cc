@@ -212,7 +212,7 @@ constexpr Directive kDirectives[] = {
     choice("tables", "yes", kTableChoices).fixed(),
     number(Kind::duration, "log-retention", "0", 0, kMax),
     memory("log-retention-size", "0", 0, kMax),
-    integer("bgsave-keep", "0", 0, kMaxInt),
+    integer("bgsave-keep", "1", 0, kMaxInt),
     // ---- Memory
     memory("maxmemory", "0", 0, kMax).live(&LiveSettings::configured_maxmemory_bytes),
     choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy).share(),

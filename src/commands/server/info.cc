@@ -409,6 +409,7 @@ void torc_section(const InfoSource& from, InfoText& out) {
     out.field("import_left_out_other", facts.left_out_others);
     out.field("last_backup_time", facts.copied_at_s);
     out.field("last_backup_age_seconds", facts.copy_age_s);
+    write_backup_shortfalls(from.node, out);
     out.field("backup_leases", facts.backup_leases);
     out.field("log_retention_oldest_time", facts.retained_since_s);
     out.field("log_retention_bytes", facts.retained_bytes);
