@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <ctime>
+#include <future>
 #include <vector>
 
 #include "base/config/config.h"
@@ -99,7 +100,15 @@ bool Background::pause(std::chrono::microseconds time) {
 void Background::load_and_warm() {
     name_this_thread("torc-loader");
     follow_machine_memory();
+    // Search indexes are built during the load, and must see the automatic limit once they come near it.
+    std::promise<void> has_loaded;
+    std::thread watcher([this, loaded = has_loaded.get_future()] {
+        name_this_thread("torc-memory");
+        while (loaded.wait_for(kMachineMemoryInterval) == std::future_status::timeout) follow_machine_memory();
+    });
     const Result<void> result = node_.load();
+    has_loaded.set_value();
+    watcher.join();
     if (result) {
         sync_ = std::thread([this] { sync_on_time(); });
         maintenance_ = std::thread([this] { maintain(); });

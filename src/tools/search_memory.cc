@@ -38,6 +38,12 @@ Result<double> search_memory_of(CommandPipe& pipe) {
                 ErrorKind::busy,
                 fmt::format("the search index {:?} is still being built: wait, or give --search-memory",
                             name.text));
+        if ((*info)["Index Errors"]["background indexing status"].text == "OOM failure")
+            return fail(
+                ErrorKind::refused,
+                fmt::format("the search index {:?} doesn't fit into that server's memory, so its size is "
+                            "unknown: give --search-memory",
+                            name.text));
         bytes += bytes_in_index_info(*info);
         documents += static_cast<double>((*info)["num_docs"].number());
     }

@@ -34,11 +34,14 @@ struct SearchFacts {
         uint64_t bytes = 0;
         uint64_t unlinked_vectors = 0;  // that queries scan, because they aren't in the graph yet
         double indexed_share = 1;       // below 1 while the index is being built
+        bool is_stopped = false;        // for lack of memory, so that its queries fail
     };
     std::vector<Index> indexes;
     uint64_t backlog_keys = 0;     // that have changed, and wait to be indexed
     uint64_t unreadable_keys = 0;  // that make queries fail
     uint64_t cursors = 0, cursor_bytes = 0;
+    uint64_t stopped_indexes = 0;
+    bool is_full = false;  // writes that add to covered keys are refused
 };
 
 class SearchAccess {

@@ -148,7 +148,7 @@ class StoreMergedIndex final : public MergedIndex {
             index_.tables.is_active() || records_.used_bytes() >= maxmemory / 100 * kFullForTablesPercent;
         const bool is_eager = merging == TableMerging::eager;
         return {.maxmemory = maxmemory,
-                .fixed_bytes = index_.tables.fixed_bytes() + records_.other_bytes(),
+                .fixed_bytes = fixed_bytes(unloads && is_full),
                 .may_add_tables = index_.admits_deltas &&
                                   (is_eager || (merging == TableMerging::automatic && unloads && is_full)),
                 .is_eager = is_eager,
@@ -173,6 +173,15 @@ class StoreMergedIndex final : public MergedIndex {
     }
 
   private:
+    /// Search indexes can take most of memory. They show only as what the records and their index leave over.
+    uint64_t fixed_bytes(bool is_pressed) const {
+        const uint64_t known = index_.tables.fixed_bytes() + records_.other_bytes();
+        if (!is_pressed) return known;
+        const StoreStats stats = records_.stats();
+        const uint64_t used = records_.used_bytes();
+        return std::max(known, used - std::min(used, stats.record_bytes + stats.index_bytes));
+    }
+
     static constexpr size_t kPurgedPerHold = 512;  // references of an expiry wheel
     // Tables begin when memory is this full. Warming up after a start stops a little later.
     static constexpr uint64_t kFullForTablesPercent = 85;

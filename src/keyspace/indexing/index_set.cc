@@ -1,6 +1,7 @@
 #include "keyspace/indexing/index_set.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "cluster/wire/cell_name.h"
@@ -11,27 +12,23 @@ static std::string_view name_of_kept_index(const std::shared_ptr<KeptIndex>& kep
     return kept->definition().name;
 }
 
-/// A rule looks at a key's hash tag if it has one, and else at the whole key.
-bool KeptIndex::may_hold(const RulePattern& keys) const {
-    return has_tagged_keys.load() ||
-           std::ranges::any_of(definition().prefixes, [&](const std::string& prefix) {
-               return keys.text.starts_with(prefix) || keys.matches(prefix);
-           });
-}
-
 IndexSet::IndexSet(uint64_t generation, Place place, Indexes indexes)
     : generation_(generation), place_(place), indexes_(std::move(indexes)) {
-    std::ranges::sort(indexes_, {}, name_of_kept_index);
+    std::ranges::sort(indexes_, {}, [](const std::shared_ptr<KeptIndex>& kept) {
+        return std::pair(name_of_kept_index(kept), kept->first_generation);
+    });
+    std::ranges::unique_copy(indexes_, std::back_inserter(serving_), {}, name_of_kept_index);
     std::vector<std::string_view> all;
-    for (const auto& kept : indexes_) all.append_range(kept->definition().prefixes);
+    for (const auto& kept : serving_)
+        if (!kept->stop) all.append_range(kept->definition().prefixes);
     std::ranges::sort(all);
     for (const std::string_view prefix : all)
         if (prefixes_.empty() || !prefix.starts_with(prefixes_.back())) prefixes_.push_back(prefix);
 }
 
 std::shared_ptr<KeptIndex> IndexSet::find(std::string_view name) const {
-    const auto found = std::ranges::lower_bound(indexes_, name, {}, name_of_kept_index);
-    return found != indexes_.end() && name_of_kept_index(*found) == name ? *found : nullptr;
+    const auto found = std::ranges::lower_bound(serving_, name, {}, name_of_kept_index);
+    return found != serving_.end() && name_of_kept_index(*found) == name ? *found : nullptr;
 }
 
 std::optional<DocumentName> IndexSet::covered(std::string_view stored_name, ShardId shard) const {

@@ -50,10 +50,7 @@ Result<void> ShardIndexer::step(const std::shared_ptr<const IndexSet>& current, 
         turn.lock();
         if (held == HeldShards::none) return {};
     }
-    if (round_.empty()) {
-        const auto replaced = set_;  // so that it isn't freed under the shard's lock
-        begin_round(current, lock);
-    }
+    if (round_.empty()) begin_round(current, lock);
     if (held == HeldShards::all || lock) index_some(held, lock);
     if (!round_.empty()) return {};
     end_round();
@@ -187,9 +184,11 @@ void ShardIndexer::apply(const std::vector<Copied>& batch) {
             if (name.key().contains('{')) kept->has_tagged_keys.store(true);
             changes.push_back({name, copied.document ? &*copied.document : nullptr});
         }
-        if (changes.empty()) continue;
-        kept->index.apply(changes);
-        kept->count_bytes();
+        const std::shared_ptr<CountedIndex> index = changes.empty() ? nullptr : kept->contents();
+        if (index == nullptr || kept->is_retired.load()) continue;
+        const uint64_t max_bytes = context_.max_document_bytes.load();
+        if (!index->apply(changes, max_bytes)) context_.give_up(*kept, max_bytes);
+        index->count_bytes();
     }
 }
 

@@ -28,6 +28,9 @@ struct IndexingContext {
     const Clock& clock;
     /// Asks for the repair of a damaged key or a lost record. Returns false if none will come. May be empty.
     std::function<bool(const WalkedKey&)> repair;
+    /// Retires an index that has refused a document, because that would add more than so many bytes.
+    std::function<void(const KeptIndex&, uint64_t bytes)> give_up;
+    std::atomic<uint64_t> max_document_bytes{UINT64_MAX};
     std::atomic<int64_t> backlog_keys{0};  // a key counts until the indexes have it
     std::atomic<int64_t> evicted_keys{0};  // about so many of those
     std::atomic<int64_t> unreadable_keys{0};

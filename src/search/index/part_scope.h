@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <string_view>
 
 #include "base/result.h"
 #include "cluster/wire/shard_set.h"
@@ -22,7 +23,8 @@ struct PartScope {
     QueryWatch watch;
     uint64_t max_bytes = UINT64_MAX;  // of the part, and of what a step holds in memory
     bool is_only_part = false;
-    double indexed_share = 1;  // below 1 while the index is being built; only FT.INFO runs then
+    double indexed_share = 1;          // below 1 while the index is being built; only FT.INFO runs then
+    std::string_view stop_error = {};  // not empty if the index is stopped, and so empty; as above
 };
 
 }  // namespace torc

@@ -82,13 +82,16 @@ SearchIndex::SearchIndex(std::shared_ptr<const IndexDefinition> definition)
 
 SearchIndex::~SearchIndex() = default;
 
-void SearchIndex::apply(std::span<const Change> changes) {
+bool SearchIndex::apply(std::span<const Change> changes, uint64_t max_document_bytes) {
     using search_index_cc::kBatchDocuments;
     for (size_t at = 0; at < changes.size(); at += kBatchDocuments)
-        apply_batch(changes.subspan(at, std::min(kBatchDocuments, changes.size() - at)));
+        if (!apply_batch(changes.subspan(at, std::min(kBatchDocuments, changes.size() - at)),
+                         max_document_bytes))
+            return false;
+    return true;
 }
 
-void SearchIndex::apply_batch(std::span<const Change> changes) {
+bool SearchIndex::apply_batch(std::span<const Change> changes, uint64_t max_document_bytes) {
     using namespace search_index_cc;
     std::vector<Step> steps = steps_of(changes, *contents_);
     {
@@ -96,7 +99,7 @@ void SearchIndex::apply_batch(std::span<const Change> changes) {
         for (Step& step : steps) look_up(contents_->documents(), step);
     }
     std::erase_if(steps, [](const Step& step) { return step.is_needless; });
-    if (steps.empty()) return;
+    if (steps.empty()) return true;
 
     DocumentAnalyzer analyzer(*definition_, contents_->vectors());
     for (Step& step : steps)
@@ -104,8 +107,11 @@ void SearchIndex::apply_batch(std::span<const Change> changes) {
             step.analyzed = analyzer.analyze(*step.document, step.texts_hash);
 
     const auto lock = contents_->write_lock();
+    for (const Step& step : steps)
+        if (!contents_->terms().fits(step.analyzed.terms, max_document_bytes)) return false;
     for (const Step& step : steps) carry_out(step, *contents_);
     publish_figures();
+    return true;
 }
 
 void SearchIndex::publish_figures() {
@@ -146,10 +152,12 @@ Result<void> SearchIndex::save_graphs(const std::function<Result<void>(std::stri
     return {};
 }
 
-bool SearchIndex::load_graphs(const std::function<bool(std::span<char>)>& read) {
+bool SearchIndex::load_graphs(const std::function<bool(std::span<char>)>& read, uint64_t max_bytes) {
     const auto vectors = contents_->vectors();
-    if (std::ranges::all_of(vectors, [&](const auto& field) { return !field || field->load(read); }))
-        return true;
+    const auto load = [&](const auto& field) {
+        return !field || field->load(read, max_bytes - std::min(max_bytes, figures().bytes));
+    };
+    if (std::ranges::all_of(vectors, load)) return true;
     // No document has claimed a vector yet, so this drops all from the graphs that did load.
     end_loading();
     return false;

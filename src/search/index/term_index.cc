@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <new>
 #include <utility>
 
@@ -161,6 +162,26 @@ TermIndex::Tally& TermIndex::tally_of(IndexTerm& term) {
         tallies_.push_back({&term, 0, 0});
     }
     return tallies_[term.place];
+}
+
+/// A new word takes over ten times its length, so one large document can exhaust memory.
+bool TermIndex::fits(const DocumentTerms& terms, uint64_t max_bytes) const {
+    constexpr uint64_t kBytesPerTerm = sizeof(IndexTerm) + sizeof(Tally) + 4 * sizeof(Entry);
+    if (terms.sizes.size() * kBytesPerTerm + terms.text.size() <= max_bytes) return true;
+    boost::unordered_flat_set<std::pair<uint16_t, std::string_view>> new_terms;
+    const uint32_t* size = terms.sizes.data();
+    const char* text = terms.text.data();
+    uint64_t bytes = 0;
+    for (const auto [field, count] : terms.sections) {
+        for (const uint32_t* const end = size + count; size != end; ++size) {
+            if (*size == DocumentTerms::kEndOfValue) continue;
+            const std::string_view term(std::exchange(text, text + *size), *size);
+            if (find(field, term) == nullptr && new_terms.emplace(dictionary_of_[field], term).second)
+                bytes += kBytesPerTerm + term.size();
+            if (bytes > max_bytes) return false;
+        }
+    }
+    return true;
 }
 
 WordCounts TermIndex::add(DocumentNumber document, const DocumentTerms& terms, std::string& list) {

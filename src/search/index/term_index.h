@@ -96,6 +96,8 @@ class TermIndex {
     TermIndex& operator=(const TermIndex&) = delete;
     ~TermIndex();
 
+    /// False if those of the terms that are new would take more than `max_bytes`.
+    bool fits(const DocumentTerms& terms, uint64_t max_bytes) const;
     /// The document must have no terms yet. Appends its forward list to `list`.
     WordCounts add(DocumentNumber document, const DocumentTerms& terms, std::string& list);
     void remove(DocumentNumber document, std::string_view list);

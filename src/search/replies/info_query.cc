@@ -2,7 +2,7 @@
 // 2.4 had them, and those that have no meaning here are 0. Attributes look as in Redis 8.
 //
 // Documents are summed over the parts' shards. The other figures are those of the node that has most, since
-// replicas overlap.
+// replicas overlap. The part of a stopped index has one malformed document, with the error and without a key.
 #include <algorithm>
 #include <bit>
 #include <utility>
@@ -153,13 +153,17 @@ void describe_upkeep(const CursorTable& cursors, Entries& info) {
     open.end();
 }
 
+bool is_stopped(const IndexFacts& facts) {
+    return facts.last_fault_key.empty() && facts.last_fault.starts_with("OOM ");
+}
+
 void describe_faults(const IndexFacts& facts, Entries& info) {
     Entries errors(info.add("Index Errors"));
     const bool has_faults = facts.malformed_documents > 0;
     errors.count("indexing failures", facts.malformed_documents);
     errors.text("last indexing error", has_faults ? facts.last_fault : "N/A");
-    errors.text("last indexing error key", has_faults ? facts.last_fault_key : "N/A");
-    errors.text("background indexing status", "OK");
+    errors.text("last indexing error key", has_faults && !is_stopped(facts) ? facts.last_fault_key : "N/A");
+    errors.text("background indexing status", is_stopped(facts) ? "OOM failure" : "OK");
     errors.end();
 }
 
@@ -169,7 +173,11 @@ class InfoQuery final : public IndexQuery {
         : definition_(std::move(definition)) {}
 
     Result<std::string> make_part(const SearchIndex& index, const PartScope& scope) const override {
-        const IndexFacts facts = index_facts(index, scope.shards);
+        IndexFacts facts = index_facts(index, scope.shards);
+        if (!scope.stop_error.empty()) {
+            facts.malformed_documents = 1;
+            facts.last_fault = scope.stop_error;
+        }
         WireWriter out;
         for (const auto figure : kSummed) out.varint(facts.*figure);
         for (const auto figure : kOfOneNode) out.varint(facts.*figure);
@@ -192,7 +200,7 @@ class InfoQuery final : public IndexQuery {
             const std::string_view key = in.string(part.size()), fault = in.string(part.size());
             if (!in.finished() || !(share >= 0 && share <= 1)) return malformed_part_error();
             indexed_share = std::min(indexed_share, share);
-            if (fault.empty()) continue;
+            if (fault.empty() || is_stopped(facts)) continue;
             facts.last_fault_key = key;
             facts.last_fault = fault;
         }
@@ -200,7 +208,7 @@ class InfoQuery final : public IndexQuery {
         describe_definition(*definition_, info);
         describe_sizes(facts, info);
         info.count("hash_indexing_failures", facts.malformed_documents);
-        info.count("indexing", indexed_share < 1 ? 1 : 0);
+        info.count("indexing", indexed_share < 1 && !is_stopped(facts) ? 1 : 0);
         info.real("percent_indexed", indexed_share);
         describe_upkeep(scope.cursors, info);
         if (definition_->has_own_stop_words) info.list("stopwords_list", definition_->stop_words);

@@ -28,11 +28,14 @@ class Loader {
     Loader(const std::function<bool(std::span<char>)>& read, VectorNodes& nodes, VectorGraph& graph)
         : read_(read), nodes_(nodes), graph_(graph) {}
 
-    bool load(const VectorSpec& spec) {
+    bool load(const VectorSpec& spec, uint64_t max_bytes) {
         const std::string settings = settings_of(spec);
         if (!read_piece() || piece_.size() != settings.size() + 4 || !piece_.starts_with(settings))
             return false;
         const auto limit = load_le<uint32_t>(&piece_[settings.size()]);
+        const uint64_t node_bytes =
+            sizeof(VectorNode) + nodes_.coder().row_bytes() + 2 * sizeof(uint32_t) * (graph_.links() + 1);
+        if (limit * node_bytes > max_bytes) return false;
         while (nodes_.limit() < limit) {
             if (!read_piece() || piece_.empty()) return false;
             for (ByteReader reader(piece_); !reader.at_end();)
@@ -159,8 +162,8 @@ std::string GraphFileWriter::next_piece() {
 }
 
 bool read_graph_file(const VectorSpec& spec, const std::function<bool(std::span<char>)>& read,
-                     VectorNodes& nodes, VectorGraph& graph) {
-    if (graph_file_cc::Loader(read, nodes, graph).load(spec)) return true;
+                     uint64_t max_bytes, VectorNodes& nodes, VectorGraph& graph) {
+    if (graph_file_cc::Loader(read, nodes, graph).load(spec, max_bytes)) return true;
     nodes.clear();
     graph.clear();
     return false;

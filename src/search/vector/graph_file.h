@@ -43,8 +43,8 @@ class GraphFileWriter {
 };
 
 /// Fills an empty graph with unclaimed and doomed nodes. Returns false, and leaves it empty, if the bytes are
-/// damaged or of other settings.
+/// damaged or of other settings, or if the nodes would take more than `max_bytes`.
 bool read_graph_file(const VectorSpec& spec, const std::function<bool(std::span<char>)>& read,
-                     VectorNodes& nodes, VectorGraph& graph);
+                     uint64_t max_bytes, VectorNodes& nodes, VectorGraph& graph);
 
 }  // namespace torc

@@ -25,7 +25,7 @@ void VectorGraph::close_ring_behind(uint32_t node) {
 }
 
 void VectorGraph::add(uint32_t node) {
-    while (lowest_.size() <= node) lowest_.push_back(kNoVectorNode);
+    reserve(node);
     std::fill_n(lowest_.row(node), lowest_.width(), kNoVectorNode);
     lowest_[node] = node;
     VectorNode& added = nodes_[node];

@@ -63,6 +63,10 @@ class VectorGraph {
     /// Takes the doomed nodes behind `node` out of the ring.
     void close_ring_behind(uint32_t node);
 
+    /// Allocates the links of level 0 for all nodes up to this one.
+    void reserve(uint32_t node) {
+        while (lowest_.size() <= node) lowest_.push_back(kNoVectorNode);
+    }
     /// Gives the node its levels, without links.
     void add(uint32_t node);
     /// No lasting node may link to it.

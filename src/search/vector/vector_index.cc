@@ -125,6 +125,8 @@ uint32_t VectorIndex::State::node_for(const PreparedVector& vector) {
     if (node == kNoVectorNode) {
         node = nodes.add(vector.hash, !spec.has_graph ? flat : code.head.is_measurable() ? waiting : apart);
         nodes.set_code(node, code);
+        // The links count from now on. They are made much later, and beginning with the highest number.
+        if (spec.has_graph) graph.reserve(node);
     } else if (nodes[node].state == unclaimed || nodes[node].state == dead) {
         nodes.set_code(node, code);
         nodes.set_state(node, linked);
@@ -253,12 +255,12 @@ Result<void> VectorIndex::save(const std::function<Result<void>(std::string_view
     }
 }
 
-bool VectorIndex::load(const std::function<bool(std::span<char>)>& read) {
+bool VectorIndex::load(const std::function<bool(std::span<char>)>& read, uint64_t max_bytes) {
     State& state = *state_;
     if (!state.spec.has_graph) return true;
     const State::Writing writing(state);
     TORC_CHECK(state.nodes.limit() == 0);
-    if (!read_graph_file(state.spec, read, state.nodes, state.graph)) return false;
+    if (!read_graph_file(state.spec, read, max_bytes, state.nodes, state.graph)) return false;
     state.phase = State::Phase::loading;
     return true;
 }

@@ -43,8 +43,9 @@ class VectorIndex {
     /// `write` runs without the lock, so changes go on meanwhile.
     Result<void> save(const std::function<Result<void>(std::string_view)>& write) const;
     /// Before the first set(). It reads exactly what save() wrote, so several graphs can share a file.
-    /// Returns false, and stays empty, if the bytes are damaged or of other settings.
-    bool load(const std::function<bool(std::span<char>)>& read);
+    /// Returns false, and stays empty, if the bytes are damaged or of other settings, or if the graph would
+    /// take more than `max_bytes`.
+    bool load(const std::function<bool(std::span<char>)>& read, uint64_t max_bytes = UINT64_MAX);
     /// Drops the loaded nodes that no set() has claimed. Between a load() that succeeded and this call,
     /// queries scan and link_step() does nothing.
     void end_loading();

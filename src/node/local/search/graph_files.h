@@ -25,8 +25,8 @@ class GraphFiles {
     GraphFiles(Disk& disk, const Clock& clock, std::string_view data_directory)
         : disk_(disk), clock_(clock), folder_(std::string(data_directory) + "/" + std::string(kFolderName)) {}
 
-    /// Call it before the indexes get their first document.
-    void load(const IndexSet& set);
+    /// Call it before the indexes get their first document. Leaves out the graphs that exceed `max_bytes`.
+    void load(const IndexSet& set, uint64_t max_bytes);
     /// Saves the graphs that have changed much, at most once a minute, and removes the files of dropped
     /// indexes. It returns at once if another thread is at it.
     void save_if_due(const IndexSet& set);
@@ -42,7 +42,7 @@ class GraphFiles {
     std::string path_of(const KeptIndex& kept) const;
     uint64_t unsaved_changes(const KeptIndex& kept) const;
     void save(const KeptIndex& kept);
-    Result<void> write(const KeptIndex& kept, const std::string& path);
+    Result<void> write(const SearchIndex& index, const std::string& path);
     void remove_others(const IndexSet& set);
 
     Disk& disk_;

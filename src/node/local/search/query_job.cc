@@ -11,8 +11,6 @@ namespace {
 namespace query_job_cc {
 
 constexpr std::string_view kQueryTimedOut = "ERR Timeout limit was reached";
-constexpr std::string_view kIndexIsBehind =
-    "LOADING the index is still being built, or is behind the writes; FT.INFO shows its progress";
 
 }  // namespace query_job_cc
 }  // namespace
@@ -60,22 +58,26 @@ Result<std::string> QueryJob::make_part(const IndexQuery& query, HeldShards held
     for (;;) {
         const std::shared_ptr<const IndexSet> set = node_.indexer.current();
         const std::shared_ptr<KeptIndex> kept = set->find(request_.definition->name);
-        if (kept == nullptr || kept->index.definition() != request_.definition)
+        if (kept == nullptr || kept->shared_definition != request_.definition)
             return fail(ErrorKind::busy, std::string(kIndexHasChanged));
-        if (auto current = catch_up(*kept, shards, held); !current) return fail(current.error());
+        if (kept->stop && !request_.kind.reports_progress) return fail(ErrorKind::refused, kept->stop->error);
+        if (auto current = kept->stop ? Result<void>() : catch_up(*kept, shards, held); !current)
+            return fail(current.error());
+        std::shared_ptr<const SearchIndex> index = kept->contents();
         if (kept->is_retired.load()) continue;
+        if (kept->stop) index = std::make_shared<const SearchIndex>(request_.definition);
         DocumentReader documents(node_.store, set->place().physical_db(), node_.clock, held);
-        return query.make_part(kept->index, {.shards = shards,
-                                             .documents = documents,
-                                             .watch = watch_of(query),
-                                             .max_bytes = request_.max_bytes,
-                                             .is_only_part = shards.all(),
-                                             .indexed_share = kept->indexed_share()});
+        return query.make_part(*index, {.shards = shards,
+                                        .documents = documents,
+                                        .watch = watch_of(query),
+                                        .max_bytes = request_.max_bytes,
+                                        .is_only_part = shards.all(),
+                                        .indexed_share = kept->indexed_share(),
+                                        .stop_error = kept->stop ? std::string_view(kept->stop->error) : ""});
     }
 }
 
 Result<void> QueryJob::catch_up(KeptIndex& kept, const ShardSet& shards, HeldShards held) const {
-    using namespace query_job_cc;
     if (request_.kind.reports_progress && !kept.is_built()) {
         const Result<void> built =
             node_.indexer.catch_up(kept, ShardSet(), held, watch_for(kProgressAfterMs, kIndexIsBehind));

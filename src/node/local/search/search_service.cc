@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/io/log.h"
+#include "cluster/wire/bus_features.h"
 #include "commands/backup_access.h"
 #include "commands/call.h"
 #include "commands/node_view.h"
@@ -41,14 +42,21 @@ bool ask_for_repair(NodeCore& node, const WalkedKey& key) {
 
 SearchService::SearchService(NodeCore& node)
     : node_(node),
-      indexer_(
-          *node.store, node.environment.clock, [&node] { return search_service_cc::place_of_keys(node); },
-          [&node](const WalkedKey& key) { return search_service_cc::ask_for_repair(node, key); }),
+      indexer_(*node.store, node.environment.clock, node_of_indexer()),
       cursors_(node.cluster == nullptr ? 0 : cursor_tag_of(node.cluster->self), node.environment.random_seed),
       catalog_(node.environment.disk, node.environment.clock, node.config.text("dir"),
                [this](const IndexDefinitions& definitions) { adopt(definitions); }),
       graphs_(node.environment.disk, node.environment.clock, node.config.text("dir")),
       trouble_(node.environment.clock) {}
+
+Indexer::Node SearchService::node_of_indexer() {
+    using namespace search_service_cc;
+    return {.find_place = [this] { return place_of_keys(node_); },
+            .repair = [this](const WalkedKey& key) { return ask_for_repair(node_, key); },
+            .memory_limit =
+                [this] { return MemoryLimit{node_.config.live.maxmemory_bytes.load(), node_.evicts()}; },
+            .make_room = [this] { ask_for_room(); }};
+}
 
 /// A single server has no other nodes to get the definitions from.
 Result<void> SearchService::open() {
@@ -65,7 +73,8 @@ void SearchService::load() {
     indexer_.follow_database();
     const std::shared_ptr<const IndexSet> set = indexer_.current();
     log_notice("Building {} search indexes", set->indexes().size());
-    graphs_.load(*set);
+    const auto limit = static_cast<uint64_t>(node_.config.live.maxmemory_bytes.load());
+    graphs_.load(*set, limit == 0 ? UINT64_MAX : limit - std::min(limit, node_.store->used_bytes()));
     indexer_.build();
 }
 
@@ -165,6 +174,21 @@ void SearchService::run_query(Call& call, QueryKind kind) {
 
 // ---- background work
 
+/// A build allocates without a command, so nothing else would evict before the next tick.
+void SearchService::ask_for_room() {
+    if (node_.loading.load() || wants_room_.exchange(true)) return;
+    const std::lock_guard guard(node_.workers_mutex);
+    if (!node_.workers.empty()) node_.workers.front()->host.post([] {});
+}
+
+void SearchService::make_room(WorkerCore& worker) {
+    if (worker.scripting != nullptr || !wants_room_.exchange(false) || !worker.is_above_maxmemory()) return;
+    const uint64_t bytes_before = node_.store->used_bytes();
+    const bool has_helped = worker.make_room();
+    if (!has_helped) indexer_.note_failed_eviction();
+    if (!has_helped || node_.store->used_bytes() < bytes_before) start_indexing(worker);
+}
+
 void SearchService::on_timer(WorkerCore& worker) {
     if (worker.index != 0) return;
     if (catalog_.begin_store()) worker.host.run_blocking([this] { catalog_.store(); });
@@ -203,11 +227,17 @@ SearchFacts SearchService::facts() const {
                       .backlog_keys = indexer_.backlog_keys(),
                       .unreadable_keys = indexer_.unreadable_keys(),
                       .cursors = cursors_.size(),
-                      .cursor_bytes = cursors_.bytes()};
+                      .cursor_bytes = cursors_.bytes(),
+                      .is_full = indexer_.is_full()};
     for (const auto set = indexer_.current(); const auto& kept : set->indexes()) {
-        const SearchIndex::Figures figures = kept->index.figures();
-        facts.indexes.push_back({kept->definition().name, figures.documents, figures.bytes,
-                                 figures.unlinked_vectors, kept->indexed_share()});
+        const SearchIndex::Figures figures = kept->figures();
+        if (set->is_successor(*kept))
+            facts.indexes.back().bytes += figures.bytes;
+        else
+            facts.indexes.push_back({kept->definition().name, figures.documents, figures.bytes,
+                                     figures.unlinked_vectors, kept->indexed_share(),
+                                     kept->stop.has_value()});
+        facts.stopped_indexes += kept->stop ? 1 : 0;
     }
     return facts;
 }

@@ -47,6 +47,7 @@ class SearchService final : public SearchAccess {
     void end_turn(WorkerCore& worker) {
         constexpr uint64_t kMinKeys = 256;  // fewer wait for the next tick or query
         if (__builtin_expect(indexer_.backlog_keys() >= kMinKeys, 0)) start_indexing(worker);
+        if (__builtin_expect(wants_room_.load(std::memory_order_relaxed), 0)) make_room(worker);
     }
 
     IndexCatalog& catalog() { return catalog_; }
@@ -66,6 +67,9 @@ class SearchService final : public SearchAccess {
   private:
     void adopt(const IndexDefinitions& definitions);
     Result<QueryJob::Request> request_of(const Call& call, ClientCore& client, QueryKind kind) const;
+    Indexer::Node node_of_indexer();
+    void ask_for_room();
+    void make_room(WorkerCore& worker);
     void start_indexing(WorkerCore& worker);
     void index_for_a_while(WorkerHost& host);
 
@@ -76,6 +80,7 @@ class SearchService final : public SearchAccess {
     GraphFiles graphs_;
     std::atomic<unsigned> indexing_threads_{0};
     std::atomic<bool> has_stopped_{false};
+    std::atomic<bool> wants_room_{false};     // for an index that is being built
     std::atomic<int64_t> rests_until_ns_{0};  // after an error
     std::mutex trouble_mutex_;
     RepeatedWarning trouble_;

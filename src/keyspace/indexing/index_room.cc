@@ -1,0 +1,106 @@
+#include "keyspace/indexing/index_room.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <tuple>
+
+namespace torc {
+namespace {
+namespace index_room_cc {
+
+// Of the limit. A cache has neither bound, because eviction shrinks its indexes.
+constexpr int64_t kFullPercent = 80, kStopPercent = 90;
+/// A lower maxmemory serves only to refuse writes, and costs no index.
+constexpr int64_t kMinLimitBytes = 8 << 20;
+constexpr int64_t kNoLimitBytes = int64_t{1} << 56;
+
+}  // namespace index_room_cc
+}  // namespace
+
+IndexRoom::IndexRoom(MemoryLimit limit, const Store& store, const IndexSet& set)
+    : store_(store),
+      set_(set),
+      evicts_(limit.evicts),
+      limit_bytes_(limit.bytes == 0 ? index_room_cc::kNoLimitBytes
+                                    : std::clamp(limit.bytes, index_room_cc::kMinLimitBytes,
+                                                 index_room_cc::kNoLimitBytes)),
+      used_bytes_(static_cast<int64_t>(store.used_bytes())) {
+    constexpr uint64_t kEmptyIndexKeys = 16;  // that the memory of an empty index is spread over
+    for (const auto& kept : set.indexes()) {
+        const SearchIndex::Figures figures = kept->figures();
+        index_bytes_ += static_cast<int64_t>(figures.bytes);
+        spare_bytes_ += static_cast<int64_t>(figures.spare_bytes);
+        if (set.is_successor(*kept)) successor_bytes_ += static_cast<int64_t>(figures.used_bytes());
+        bytes_per_key_ =
+            std::max(bytes_per_key_,
+                     static_cast<int64_t>(figures.used_bytes() / (figures.documents + kEmptyIndexKeys)));
+        is_building_ |= kept->is_being_built();
+    }
+    used_bytes_ -= spare_bytes_;  // as for eviction
+}
+
+int64_t IndexRoom::left_of_share() const {
+    return limit_bytes_ / 100 * (evicts_ ? 100 : index_room_cc::kStopPercent) - index_bytes_;
+}
+
+/// It sums over all shards, so only rare decisions ask for it.
+int64_t IndexRoom::room_for_build() const {
+    const uint64_t movable = evicts_ || store_.log_enabled() ? store_.stats().record_bytes : 0;
+    return std::min(left_of_share(), limit_bytes_ - used_bytes_ + static_cast<int64_t>(movable));
+}
+
+bool IndexRoom::is_full() const {
+    return !evicts_ &&
+           index_bytes_ - spare_bytes_ - successor_bytes_ > limit_bytes_ / 100 * index_room_cc::kFullPercent;
+}
+
+int64_t IndexRoom::max_backlog_keys() const {
+    using namespace index_room_cc;
+    constexpr int64_t kMinKeys = 8;
+    const int64_t until_full = left_of_share() - limit_bytes_ / 100 * (kStopPercent - kFullPercent);
+    const int64_t bytes =
+        evicts_ ? limit_bytes_ / 8 : std::max<int64_t>(until_full, 0) / 2 + limit_bytes_ / 64;
+    return std::max(bytes / bytes_per_key_, kMinKeys);
+}
+
+uint64_t IndexRoom::max_document_bytes() const {
+    return static_cast<uint64_t>(std::max(left_of_share(), limit_bytes_ / 16));
+}
+
+std::shared_ptr<KeptIndex> IndexRoom::index_to_stop(bool has_eviction_failed) const {
+    if (left_of_share() >= 0 && !(has_eviction_failed && needs_eviction())) return nullptr;
+    return std::ranges::max(set_.indexes(), {}, [this](const std::shared_ptr<KeptIndex>& kept) {
+        return std::tuple(set_.is_successor(*kept), kept->is_being_built(), kept->figures().bytes);
+    });
+}
+
+KeptIndex::Stop IndexRoom::stop_of(const KeptIndex& index, uint64_t wanted_bytes) const {
+    constexpr double kMaxShare = 0.99;  // clients take 1 for a whole index
+    const auto own_bytes = static_cast<int64_t>(index.figures().used_bytes());
+    return {
+        .error = fmt::format(
+            "OOM the index is stopped, because it doesn't fit into the memory limit of {} MB. It is built "
+            "again when the limit rises, or when other indexes or many keys are gone",
+            limit_bytes_ >> 20),
+        .indexed_share = std::min(index.indexed_share(), kMaxShare),
+        .room_bytes = own_bytes + std::max(room_for_build(), static_cast<int64_t>(wanted_bytes)),
+        .keys = keys()};
+}
+
+/// Each attempt that fails raises the bar for the next, so there are few.
+bool IndexRoom::may_fit_now(const KeptIndex::Stop& stop) const {
+    return 4 * keys() < 3 * stop.keys ||
+           room_for_build() > stop.room_bytes + std::max(stop.room_bytes / 8, limit_bytes_ / 64);
+}
+
+bool IndexRoom::should_shrink(const KeptIndex& index) const {
+    constexpr uint64_t kMinBytes = 1 << 20;
+    constexpr uint64_t kBytesPerListedKey = 8;  // a build lists all keys of the database
+    const std::shared_ptr<CountedIndex> contents = index.contents();
+    const uint64_t wasted = index.is_built() && contents != nullptr ? contents->wasted_bytes() : 0;
+    return wasted >= kMinBytes && wasted >= keys() * kBytesPerListedKey && !is_building_ &&
+           room_for_build() > static_cast<int64_t>(contents->figures().used_bytes() / 4 * 5);
+}
+
+}  // namespace torc
