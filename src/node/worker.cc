@@ -199,7 +199,8 @@ void WorkerCore::on_timer() {
     TORC_CHECK(!frame.is_open());  // Invariant 12
     check_disk();
     if (index == 0) {
-        node.memory_overhead.sample(store, node.followers.bytes() + node.base_memory_bytes.load());
+        node.memory_overhead.sample(store, node.followers.bytes() + node.base_memory_bytes.load() +
+                                               node.search->query_bytes());
         node.followers.on_timer(now_ms);
         node.usage->on_timer(now_ms);
     }

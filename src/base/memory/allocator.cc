@@ -179,6 +179,13 @@ AllocatorUse allocator_use() {
             read_number<size_t>("stats.resident")};
 }
 
+int64_t thread_net_bytes() {
+    if (!frees_by_size) return 0;
+    thread_local const auto* const allocated = read_number<const volatile uint64_t*>("thread.allocatedp");
+    thread_local const auto* const freed = read_number<const volatile uint64_t*>("thread.deallocatedp");
+    return allocated == nullptr || freed == nullptr ? 0 : static_cast<int64_t>(*allocated - *freed);
+}
+
 void choose_heap(unsigned number) {
     if (!is_jemalloc() || number >= kMostHeaps) return;
     // An arena never gives addresses back, so each would come to hold enough of them for all data.

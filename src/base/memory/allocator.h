@@ -21,6 +21,9 @@ struct AllocatorUse {
 /// Gathers it from all threads: tens of microseconds. All zero where the allocator doesn't tell.
 AllocatorUse allocator_use();
 
+/// What this thread has allocated, less what it has freed. Always 0 where the allocator doesn't tell.
+int64_t thread_net_bytes();
+
 /// Each thread calls this first. Threads with the same number, from 0, share a part of the heap: those that
 /// allocate much take one each, and all others 0. Under a limit on address space all threads share one part.
 void choose_heap(unsigned number);

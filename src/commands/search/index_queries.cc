@@ -2,7 +2,6 @@
 #include <optional>
 #include <vector>
 
-#include "base/time.h"
 #include "commands/call.h"
 #include "commands/errors.h"
 #include "commands/node_view.h"
@@ -52,15 +51,12 @@ void list_definitions(Call& call) {
     }
 }
 
-/// Passes the cursor in args[2] and args[3] to `use`, and replies with any error.
-template <class Use>
-void with_cursor(Call& call, const Use& use) {
-    const auto index = request_of(call).readable_index(*call.node.search()->definitions(), call.args[2]);
-    if (!index) return call.reply.error(index.error().message);
+/// Replies with an error, and returns nothing, if args[3] is malformed.
+std::optional<uint64_t> cursor_id_of(Call& call) {
     const std::optional<int64_t> id = parse_integer(call.args[3]);
-    if (!id || *id < 0) return call.reply.error("Bad cursor ID");
-    const Result<void> used = use(CursorTable::Handle{static_cast<uint64_t>(*id), (*index)->name});
-    if (!used) call.reply.error(used.error().message);
+    if (id && *id >= 0) return *id;
+    call.reply.error("Bad cursor ID");
+    return std::nullopt;
 }
 
 void read_cursor(Call& call) {
@@ -72,18 +68,14 @@ void read_cursor(Call& call) {
         if (!number || *number < 0) return call.reply.error("Bad value for COUNT");
         count = *number;
     }
-    const int64_t now_ms = call.node.clock().monotonic_ns() / 1'000'000;
-    with_cursor(call, [&](const CursorTable::Handle& cursor) {
-        return call.node.search()->cursors().read(cursor, count, now_ms, call.reply);
-    });
+    if (const auto id = cursor_id_of(call)) call.node.search()->read_cursor(call, *id, count);
 }
 
 void erase_cursor(Call& call) {
-    with_cursor(call, [&](const CursorTable::Handle& cursor) {
-        const Result<void> erased = call.node.search()->cursors().erase(cursor);
-        if (erased) call.reply.ok();
-        return erased;
-    });
+    const auto index = request_of(call).readable_index(*call.node.search()->definitions(), call.args[2]);
+    if (!index) return call.reply.error(index.error().message);
+    if (const auto id = cursor_id_of(call))
+        reply_result(call, call.node.search()->cursors().erase({*id, (*index)->name}));
 }
 
 constexpr uint64_t kReadsIndex = kCatRead | kCatSearch;
@@ -95,7 +87,8 @@ constexpr CommandSpec query_row(std::string_view name, int arity, CommandFn run)
 // A script may run twice, and would lose the rows that its first run has read.
 constexpr CommandSpec kCursorCommands[] = {
     on_cluster({"del", 4, kReadonly | kNoScript, kReadsIndex, {}, erase_cursor}, Spread::index_cursor),
-    on_cluster({"read", -4, kReadonly | kNoScript, kReadsIndex, {}, read_cursor}, Spread::index_cursor),
+    on_cluster({"read", -4, kReadonly | kNoScript | kSearches, kReadsIndex, {}, read_cursor},
+               Spread::index_cursor),
 };
 
 constexpr CommandSpec kRows[] = {

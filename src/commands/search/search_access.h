@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,7 +42,8 @@ struct SearchFacts {
     uint64_t unreadable_keys = 0;  // that make queries fail
     uint64_t cursors = 0, cursor_bytes = 0;
     uint64_t stopped_indexes = 0;
-    bool is_full = false;  // writes that add to covered keys are refused
+    uint64_t query_bytes = 0;  // of the queries that are running
+    bool is_full = false;      // writes that add to covered keys are refused
 };
 
 class SearchAccess {
@@ -59,6 +61,8 @@ class SearchAccess {
 
     /// Replies to a query of the index in args[1], or has the command run again once a search thread is done.
     virtual void run_query(Call& call, QueryKind kind) = 0;
+    /// The same for FT.CURSOR READ, whose index is in args[2].
+    virtual void read_cursor(Call& call, uint64_t id, std::optional<uint64_t> count) = 0;
     virtual CursorTable& cursors() = 0;
 
     virtual SearchFacts facts() const = 0;

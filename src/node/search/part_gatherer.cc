@@ -30,6 +30,12 @@ ShardSet asked_shards(const SearchProgress& search) {
     return shards;
 }
 
+int64_t bytes_of_replies(const SearchProgress& search) {
+    int64_t bytes = 0;
+    for (const auto& asked : search.asked) bytes += asked->reply ? std::ssize(*asked->reply) : 0;
+    return bytes;
+}
+
 }  // namespace part_gatherer_cc
 }  // namespace
 
@@ -42,7 +48,10 @@ Routed PartGatherer::gather(const RouteInput& in, const IndexDefinition& index) 
     search->has_new_reply = false;
     if (const auto error = drop_failed(*search)) return in.refuse(*error);
     if (!asked_shards(*search).all() && peers_.clock.now_ms() >= search->retry_at_ms)
-        if (const Routed routed = ask_for_missing(in, search); routed != Routed::here) return routed;
+        if (const Routed routed = ask_for_missing(in, index.name, search); routed != Routed::here)
+            return routed;
+    if (!search->memory) search->memory.emplace(memory_);
+    search->memory->set(bytes_of_replies(*search));
     const auto has_replied = [](const auto& asked) { return asked->reply.has_value(); };
     if (!asked_shards(*search).all() || !std::ranges::all_of(search->asked, has_replied))
         return pause(in, search);
@@ -91,7 +100,8 @@ std::optional<std::string> PartGatherer::note_failure(SearchProgress& search, st
     return std::nullopt;
 }
 
-Routed PartGatherer::ask_for_missing(const RouteInput& in, const std::shared_ptr<SearchProgress>& search) {
+Routed PartGatherer::ask_for_missing(const RouteInput& in, std::string_view index,
+                                     const std::shared_ptr<SearchProgress>& search) {
     if (const Routed routed = admit_walks(peers_, in); routed != Routed::here) return routed;
     const ShardSet asked = part_gatherer_cc::asked_shards(*search);
     std::map<NodeId, ShardSet> shares;
@@ -101,16 +111,21 @@ Routed PartGatherer::ask_for_missing(const RouteInput& in, const std::shared_ptr
         if (owner == 0) return refuse_without_replica(in, shard);
         shares[owner].set(shard);
     }
-    for (const auto& [owner, shards] : shares) send(in, search, owner, shards);
+    for (const auto& [owner, shards] : shares) send(in, index, search, owner, shards);
     return Routed::here;
 }
 
-void PartGatherer::send(const RouteInput& in, const std::shared_ptr<SearchProgress>& search, NodeId node,
-                        const ShardSet& shards) {
+void PartGatherer::send(const RouteInput& in, std::string_view index,
+                        const std::shared_ptr<SearchProgress>& search, NodeId node, const ShardSet& shards) {
     const auto asked = search->asked.emplace_back(std::make_shared<Asked>(node, shards));
     const std::string shard_bytes = shard_set_bytes(shards);
     std::vector<std::string_view> words{kForShards, shard_bytes};
-    words.append_range(in.args);
+    if (search->round.empty()) {
+        words.append_range(in.args);
+    } else {
+        words.insert(words.end(), {"FT.AGGREGATE", index});
+        words.append_range(search->round);
+    }
     ForwardedRequest request;
     request.commands.add(words);
     request.resendable = true;

@@ -17,7 +17,8 @@ struct IndexDefinition;
 
 class PartGatherer {
   public:
-    PartGatherer(PeerLayer& peers, Forwarder& forwarder) : peers_(peers), forwarder_(forwarder) {}
+    PartGatherer(PeerLayer& peers, Forwarder& forwarder, const QueryMemory& memory)
+        : peers_(peers), forwarder_(forwarder), memory_(memory) {}
 
     /// Returns Routed::here once RoutedSearch::parts is complete. After a node has failed, it tries for twice
     /// `cluster-request-timeout`.
@@ -29,13 +30,15 @@ class PartGatherer {
     std::optional<std::string> failure_of(const Asked& asked, uint64_t digest) const;
     std::optional<std::string> drop_failed(SearchProgress& search) const;
     std::optional<std::string> note_failure(SearchProgress& search, std::string error) const;
-    Routed ask_for_missing(const RouteInput& in, const std::shared_ptr<SearchProgress>& search);
-    void send(const RouteInput& in, const std::shared_ptr<SearchProgress>& search, NodeId node,
-              const ShardSet& shards);
+    Routed ask_for_missing(const RouteInput& in, std::string_view index,
+                           const std::shared_ptr<SearchProgress>& search);
+    void send(const RouteInput& in, std::string_view index, const std::shared_ptr<SearchProgress>& search,
+              NodeId node, const ShardSet& shards);
     Routed pause(const RouteInput& in, const std::shared_ptr<SearchProgress>& search);
 
     PeerLayer& peers_;
     Forwarder& forwarder_;
+    const QueryMemory& memory_;
 };
 
 }  // namespace torc

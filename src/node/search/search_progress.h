@@ -11,6 +11,7 @@
 
 #include "node/linearizable/groups/group_views.h"
 #include "node/local/clients/routed_search.h"
+#include "node/local/search/query_memory.h"
 #include "node/routing/route_input.h"
 
 namespace torc {
@@ -29,6 +30,8 @@ struct SearchProgress : RoutedSearch {
         std::optional<std::string> reply = {};
     };
     std::vector<std::shared_ptr<Asked>> asked;
+    std::vector<std::string> round;  // the words that a job has asked for; empty: those of the command
+    std::optional<QueryMemory::Share> memory;  // of the replies
     bool has_new_reply = false;
     uint64_t move_generation = 0;  // Colocation::generation when the first part was asked for
     int64_t first_failure_ms = 0, retry_at_ms = 0;

@@ -27,7 +27,7 @@ SearchRouter::SearchRouter(NodeCore& node, PeerLayer& peers, Forwarder& forwarde
       forwarder_(forwarder),
       exchange_(peers, forwarder, service_.catalog()),
       admission_(peers, keys, groups, service_.indexer()),
-      gatherer_(peers, forwarder) {}
+      gatherer_(peers, forwarder, service_.query_memory()) {}
 
 Routed SearchRouter::route(const RouteInput& in) {
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
@@ -76,17 +76,42 @@ bool SearchRouter::accepts_stale_reads(const RouteInput& in) const {
 }
 
 Routed SearchRouter::route_query(const RouteInput& in) {
+    if (in.is_from_client() && may_open_cursor(in.args.subspan(2)) && in.spec().name == "ft.aggregate")
+        return gather_rounds(in, in.args[1]);
     if (!in.is_from_client() || peers_.plans.is_alone()) {
         const auto& shards = in.client.cluster.request.walked_shards;
-        return route_part(in, shards != nullptr ? *shards : ~ShardSet());
+        return route_part(in, in.args[1], shards != nullptr ? *shards : ~ShardSet());
     }
-    if (in.client.fetch.search != nullptr) return Routed::here;  // the parts have been merged
+    return in.client.fetch.search != nullptr ? Routed::here : gather(in, in.args[1]);  // merged, or not yet
+}
+
+/// The command runs first, and again with the parts of each round that its job asks for.
+Routed SearchRouter::gather_rounds(const RouteInput& in, std::string_view index_name) {
+    const std::shared_ptr<SearchProgress> search = search_progress_of(in.client);
+    std::shared_ptr<SearchRun>& run = in.client.fetch.search;
+    if (run != nullptr && !run->job->wanted_round().empty()) {
+        search->round = run->job->wanted_round();
+        search->page = run->job->page();
+        search->asked.clear();
+        search->first_failure_ms = search->retry_at_ms = 0;
+        run = nullptr;
+    }
+    search->gathers_rounds = !peers_.plans.is_alone();
+    if (!search->gathers_rounds) return route_part(in, index_name, ~ShardSet());
+    // Without a definition here, the first job would report the index as missing.
+    const bool job_goes_first =
+        search->round.empty() &&
+        (in.spec().spread == Spread::index_cursor || service_.definitions()->find(index_name) != nullptr);
+    return run != nullptr || job_goes_first ? Routed::here : gather(in, index_name);
+}
+
+Routed SearchRouter::gather(const RouteInput& in, std::string_view index_name) {
     const std::shared_ptr<SearchProgress> search = search_progress_of(in.client);
     if (std::exchange(search->needs_exchange, false)) {
         search->exchange = SearchProgress::Exchange::none;
         if (waits_for_exchange(in, Awaits::all_live)) return Routed::wait;
     }
-    const auto index = request_of(in).readable_index(*service_.definitions(), in.args[1]);
+    const auto index = request_of(in).readable_index(*service_.definitions(), index_name);
     const bool is_missing = !index && index.error().kind == ErrorKind::not_found;
     const bool is_unsure = is_missing || !exchange_.has_lease();
     if (is_unsure && waits_for_exchange(in)) return Routed::wait;
@@ -95,8 +120,8 @@ Routed SearchRouter::route_query(const RouteInput& in) {
     return index ? gatherer_.gather(in, **index) : in.refuse(index.error().message);
 }
 
-Routed SearchRouter::route_part(const RouteInput& in, const ShardSet& shards) {
-    const IndexDefinitions::Definition index = service_.definitions()->find(in.args[1]);
+Routed SearchRouter::route_part(const RouteInput& in, std::string_view index_name, const ShardSet& shards) {
+    const IndexDefinitions::Definition index = service_.definitions()->find(index_name);
     if (index != nullptr) return admission_.admit(in, *index, shards);
     return in.client.fetch.search == nullptr ? Routed::here : in.refuse(kIndexHasChanged);
 }
@@ -109,7 +134,7 @@ Routed SearchRouter::route_cursor(const RouteInput& in) {
     const auto owner =
         std::ranges::find_if(peers, [tag](const Peer& peer) { return cursor_tag_of(peer.id) == tag; });
     if (!in.is_from_client() || tag == cursor_tag_of(peers_.cluster.self) || owner == peers.end())
-        return Routed::here;
+        return searches(in.spec()) ? gather_rounds(in, in.args[2]) : Routed::here;
     if (const auto index = request_of(in).readable_index(*service_.definitions(), in.args[2]); !index)
         return in.refuse(index.error().message);
     if (owner->liveness != Liveness::alive)
@@ -118,6 +143,8 @@ Routed SearchRouter::route_cursor(const RouteInput& in) {
     request.commands.add(in.args);
     request.write = true;
     request.node = owner->id;
+    request.deadline_ms = peers_.clock.now_ms() + peers_.clock.request_timeout_ms() +
+                          QueryJob::kDefaultTimeoutMs + QueryJob::kMaxTimeoutMs;
     const auto whole = forwarder_.begin_gather(in.client, GatherKind::any);
     forwarder_.bind_part(in.client, whole, whole->expect(), request);
     forwarder_.send(std::move(request));

@@ -2,7 +2,7 @@
 //
 //   a query         is answered in parts, which the client's node merges;
 //   a change        runs on the coordinator of shard 0, between two exchanges of the definitions;
-//   FT.CURSOR       runs on the node that the cursor's id names.
+//   FT.CURSOR       runs on the node that the cursor's id names, which gathers the parts of each page.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -31,7 +31,9 @@ class SearchRouter {
     using Awaits = DefinitionExchange::Awaits;
 
     Routed route_query(const RouteInput& in);
-    Routed route_part(const RouteInput& in, const ShardSet& shards);
+    Routed gather(const RouteInput& in, std::string_view index_name);
+    Routed gather_rounds(const RouteInput& in, std::string_view index_name);
+    Routed route_part(const RouteInput& in, std::string_view index_name, const ShardSet& shards);
     Routed route_change(const RouteInput& in);
     Routed route_cursor(const RouteInput& in);
 

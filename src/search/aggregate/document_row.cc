@@ -53,13 +53,14 @@ RowValue value_of_source(const Source& source, const MatchedDocument& match) {
 }  // namespace
 
 MatchRequest match_request_of(const Plan& plan) {
-    return {plan.query, plan.scorer, plan.fields, plan.whole_slot.has_value()};
+    return {plan.query, plan.scorer, plan.fields, plan.whole_slot.has_value(), plan.keys};
 }
 
 void load_row(const Plan& plan, const MatchedDocument& match, Row& row) {
     row.order.clear();
     if (plan.query.nearest) row.order = order_of_rank(order_prefix(match.distances[0].value_or(0)));
     row.order += match.key;
+    if (plan.keys) row.order = order_of_rank(plan.rank_of_key.at(match.key));
     row.values.clear();
     row.values.resize(plan.segments[0].slots);
     for (const Source& source : plan.sources) row.values[source.slot] = value_of_source(source, match);

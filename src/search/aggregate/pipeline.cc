@@ -30,6 +30,7 @@ bool run_row_steps(const Segment& segment, Row& row, Budget& budget) {
         }
         if (!budget.fits(added_bytes)) return false;
     }
+    for (const Slot slot : segment.dropped) row.values[slot] = {};
     return true;
 }
 
@@ -79,14 +80,18 @@ Result<std::string> run_first_segment(const Plan& plan, const SearchIndex& index
     const Segment& segment = plan.segments[0];
     const auto collector = make_collector(segment, budget);
     Row row;
+    const auto is_passed = [&](std::string_view key) { return plan.after_key && key <= *plan.after_key; };
     const auto visit = [&](const MatchedDocument& match) {
+        if (is_passed(match.key)) return true;
         load_row(plan, match, row);
         if (run_row_steps(segment, row, budget)) collector->add(row);
         return budget.ok();
     };
     MatchRequest request = match_request_of(plan);
-    if (segment.steps.empty())
-        request.only_counts = [&](std::string_view key) { return collector->count_if_unwanted(key); };
+    if ((segment.steps.empty() && !plan.keys) || plan.after_key)
+        request.only_counts = [&](std::string_view key) {
+            return is_passed(key) || collector->count_if_unwanted(key);
+        };
     if (const auto visited = visit_matches(index, request, scope, visit); !visited)
         return fail(visited.error());
     WireWriter part;

@@ -11,8 +11,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -62,6 +64,7 @@ struct Segment {
     size_t slots = 0;  // of its rows
     std::vector<RowStep> steps;
     std::variant<std::monostate, Sorting, Grouping> end;  // only the last segment has none
+    std::vector<Slot> dropped = {};                       // that nothing needs behind the steps
 };
 
 struct Plan {
@@ -73,6 +76,13 @@ struct Plan {
     std::vector<std::string> names;  // of the result's properties, by slot
     /// Of LOAD *. It lies behind the named slots, and the result shows the fields that those don't.
     std::optional<Slot> whole_slot;
+
+    // ---- in the rounds of a cursor (page_plan.h)
+    /// Only documents with higher keys count, and the total has no meaning.
+    std::optional<std::string_view> after_key;
+    /// Only these documents count, and their rows come in this order.
+    std::optional<std::vector<std::string_view>> keys;
+    std::map<std::string_view, uint64_t> rank_of_key;
 };
 
 Result<Plan> make_plan(const IndexDefinition& definition, const Request& request);

@@ -52,6 +52,10 @@ class Parser {
             request_.adds_scores = true;
             return;
         }
+        if (words_.accept(kRoundWord)) {
+            request_.round = words_.take();
+            return;
+        }
         query_option();
     }
 

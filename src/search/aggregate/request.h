@@ -26,6 +26,8 @@ inline constexpr size_t kMaxProperties = 1024;
 /// As in Redis.
 inline constexpr size_t kMaxSortKeys = 8;
 
+inline constexpr std::string_view kRoundWord = "_ROUND";
+
 struct LoadClause {
     struct Field {
         std::string_view path, name;
@@ -66,6 +68,7 @@ struct Request {
     QueryOptions options;
     bool adds_scores = false;
     std::optional<CursorTable::Options> cursor;
+    std::optional<std::string_view> round;  // of a cursor (page_plan.h)
     std::vector<std::variant<LoadClause, ExpressionClause, SortClause, GroupClause>> clauses;
 };
 

@@ -1,5 +1,7 @@
 #include "search/aggregate/result_rows.h"
 
+#include <utility>
+
 namespace torc::aggregate {
 
 void ResultRows::add(std::span<const Property> row) {
@@ -9,6 +11,20 @@ void ResultRows::add(std::span<const Property> row) {
         packed_.string(property.name);
         write_value(packed_, *property.value);
     }
+}
+
+void ResultRows::shrink_to_fit() {
+    WireWriter fitting;
+    fitting.raw(packed_.take());
+    packed_ = std::move(fitting);
+    starts_.shrink_to_fit();
+}
+
+std::string_view ResultRows::key_of(size_t row) const {
+    WireReader in(std::string_view(packed_.bytes()).substr(starts_[row]));
+    if (in.varint() != 1) return {};
+    in.string(in.left());
+    return in.u8() == std::to_underlying(RowValue::Kind::string) ? in.string(in.left()) : std::string_view();
 }
 
 void ResultRows::write_row(ReplyWriter& reply, size_t row) const {

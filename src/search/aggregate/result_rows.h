@@ -25,8 +25,13 @@ class ResultRows {
     void add(std::span<const Property> row);
     /// The number that each reply begins with.
     void set_total(uint64_t total) { total_ = total; }
+    uint64_t total() const { return total_; }
     size_t size() const { return starts_.size(); }
     uint64_t bytes() const { return packed_.size() + starts_.size() * sizeof(size_t); }
+    /// Frees the room for further rows.
+    void shrink_to_fit();
+    /// The text of the row's only property, in the result of a round of keys.
+    std::string_view key_of(size_t row) const;
 
     /// Writes `count` rows from the row `first` on. They must exist.
     void write(ReplyWriter& reply, size_t first, size_t count) const;

@@ -420,6 +420,7 @@ uint64_t QueryRun::rescore(const Candidates& candidates, uint64_t count, std::ve
             best.pop_back();
         }
         hit.score = candidates.scores.empty() ? 0 : candidates.scores[at];
+        if (!options_.keeps_nearest_documents) hit.document.reset();
         budget_.hold(hit.bytes());
         best.push_back(std::move(hit));
         std::ranges::push_heap(best, {}, nearness_of);

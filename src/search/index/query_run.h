@@ -34,6 +34,8 @@ class QueryRun {
         std::optional<std::span<const std::string_view>> keys = {};
         /// The fields of a hash that a hit's content needs, unless the whole document is wanted.
         std::span<const std::string> content_fields = {};
+        /// If it is false, the hits of nearest() have only their values.
+        bool keeps_nearest_documents = true;
     };
     /// It measures the candidates of each VECTOR_RANGE, which reads documents. All arguments must outlive it.
     QueryRun(const IndexContents& contents, const MatchRequest& request, const Options& options,

@@ -24,7 +24,8 @@ std::vector<const VectorClause*> vector_clauses_of(const ParsedQuery& query) {
 
 Result<void> visit_matches(const SearchIndex& index, const MatchRequest& request, const PartScope& scope,
                            const MatchVisitor& visit) {
-    QueryRun run(index.contents(), request, {}, scope);
+    QueryRun run(index.contents(), request,
+                 {.keys = request.keys, .keeps_nearest_documents = request.wants_whole_document}, scope);
     const auto pass_on = [&](SearchHit& hit) {
         if (!run.budget().spend(32)) return false;
         const Document* const document = request.wants_whole_document ? &*hit.document : nullptr;

@@ -34,6 +34,8 @@ struct MatchRequest {
     std::optional<TextScorer> scorer = {};  // without one, all scores are 0
     std::span<const WantedField> fields = {};
     bool wants_whole_document = false;
+    /// If it is set, only the documents with these keys can match.
+    std::optional<std::span<const std::string_view>> keys = {};
     /// May be empty. Without KNN it is asked before a match's document is read. If it returns true, it has
     /// counted the match, which is then not visited.
     std::function<bool(std::string_view key)> only_counts = {};

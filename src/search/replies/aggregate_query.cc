@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "search/aggregate/cursor_table.h"
+#include "search/aggregate/page_plan.h"
 #include "search/aggregate/pipeline.h"
 #include "search/replies/index_query.h"
 
@@ -47,7 +48,7 @@ Result<std::unique_ptr<IndexQuery>> parse_aggregate_query(std::shared_ptr<const 
                                                           std::span<const std::string_view> words) {
     const auto request = aggregate::parse_request(words);
     if (!request) return fail(request.error());
-    auto plan = aggregate::make_plan(*definition, *request);
+    auto plan = aggregate::make_plan_of_round(*definition, *request);
     if (!plan) return fail(plan.error());
     return std::make_unique<AggregateQuery>(std::move(definition), *request, std::move(*plan));
 }

@@ -71,7 +71,11 @@ bool runs_as_pipeline(const ClientCore& client) {
     const ClusterHooks* const cluster = client.worker.coordinator.get();
     const std::vector<QueuedCommand>& queue = client.state->queue;
     return cluster != nullptr && !queue.empty() &&
-           std::ranges::all_of(queue, [](const QueuedCommand& queued) { return searches(*queued.spec); }) &&
+           std::ranges::all_of(queue,
+                               [](const QueuedCommand& queued) {
+                                   return searches(*queued.spec) &&
+                                          queued.spec->spread != Spread::index_cursor;
+                               }) &&
            (!cluster->mode().has_one_coordinator || cluster->mode().is_provisional);
 }
 

@@ -37,6 +37,14 @@ bool ask_for_repair(NodeCore& node, const WalkedKey& key) {
     return true;
 }
 
+/// A quarter above the automatic limit the machine's memory ends. Under maxmemory, `max-reply-size` is the
+/// bound.
+int64_t room_for_queries(const NodeCore& node) {
+    if (!node.config.live.has_automatic_limit()) return INT64_MAX;
+    const int64_t limit = node.config.live.maxmemory_bytes.load();
+    return std::max<int64_t>(limit - static_cast<int64_t>(node.store->used_bytes()), 0) + limit / 4;
+}
+
 }  // namespace search_service_cc
 }  // namespace
 
@@ -124,42 +132,70 @@ void SearchService::drop_all() {
 
 // ---- queries
 
-Result<QueryJob::Request> SearchService::request_of(const Call& call, ClientCore& client,
-                                                    QueryKind kind) const {
+Result<QueryJob::Request> SearchService::request_of(const Call& call, ClientCore& client, QueryKind kind,
+                                                    size_t index_at) const {
     const IndexRequest asked{node_.users, call.client, call.spec, call.args};
-    auto index = asked.readable_index(*definitions(), call.args[1]);
+    auto index = asked.readable_index(*definitions(), call.args[index_at]);
     if (!index) return fail(index.error());
     if (client.worker.workspace_run != nullptr)
         return fail(ErrorKind::refused, std::string(kQueryAcrossShards));
-    QueryJob::Request request{.kind = kind,
-                              .definition = std::move(*index),
-                              .words = {call.args.begin() + 2, call.args.end()},
-                              .protocol = call.reply.protocol(),
-                              .max_bytes = call.reply.room()};
+    QueryJob::Request request{
+        .kind = kind,
+        .definition = std::move(*index),
+        .words = {call.args.begin() + index_at + 1, call.args.end()},
+        .protocol = call.reply.protocol(),
+        .max_bytes = call.reply.room(),
+        .max_bytes_of_all = search_service_cc::room_for_queries(node_),
+        .may_take_rounds =
+            node_.cluster == nullptr || node_.cluster->common_bus_version.load() >= bus_since::kSmallRepairs};
     if (const auto& shards = client.cluster.request.walked_shards) request.part_of = *shards;
-    if (RoutedSearch* const routed = client.cluster.command.search.get(); routed && !routed->parts.empty()) {
-        if (routed->digest != digest_of(*request.definition))
-            return fail(ErrorKind::busy, std::string(kIndexHasChanged));
-        request.parts = std::move(routed->parts);
-    }
+    RoutedSearch* const routed = client.cluster.command.search.get();
+    if (routed == nullptr) return request;
+    if (!routed->parts.empty() && routed->digest != digest_of(*request.definition))
+        return fail(ErrorKind::busy, std::string(kIndexHasChanged));
+    request.parts = std::exchange(routed->parts, {});
+    request.asks_for_parts = routed->gathers_rounds;
+    request.page = routed->page;
     return request;
 }
 
 void SearchService::run_query(Call& call, QueryKind kind) {
     ClientCore& client = node_.clients.core_of(call.client);
     WorkerCore& worker = client.worker;
-    RunningCommand::Walk& walk = worker.run.walk;
-    if (walk.search != nullptr) return walk.search->job->write_reply(call.reply);
-    auto request = request_of(call, client, kind);
+    if (worker.run.walk.search != nullptr) return worker.run.walk.search->job->write_reply(call.reply);
+    auto request = request_of(call, client, kind, 1);
     if (!request) {
         const bool lacks_index = request.error().kind == ErrorKind::not_found;
         if (lacks_index && client.cluster.request.walked_shards != nullptr)
             return call.reply.bulk(std::string(sizeof(uint64_t), '\0'));
         return call.reply.error(request.error().message);
     }
+    start_job(call, worker, std::move(*request));
+}
+
+void SearchService::read_cursor(Call& call, uint64_t id, std::optional<uint64_t> count) {
+    ClientCore& client = node_.clients.core_of(call.client);
+    WorkerCore& worker = client.worker;
+    if (worker.run.walk.search != nullptr) return worker.run.walk.search->job->write_reply(call.reply);
+    auto request = request_of(call, client, {parse_aggregate_query}, 2);
+    if (!request) return call.reply.error(request.error().message);
+    if (request->page == nullptr) {
+        const int64_t now_ms = node_.environment.clock.monotonic_ns() / 1'000'000;
+        auto of_keys = cursors_.read({id, request->definition->name}, count, now_ms, call.reply);
+        if (!of_keys) return call.reply.error(of_keys.error().message);
+        if (!*of_keys) return;
+        request->page = std::make_shared<CursorPage>(id, std::move(**of_keys));
+    }
+    start_job(call, worker, std::move(*request));
+}
+
+void SearchService::start_job(Call& call, WorkerCore& worker, QueryJob::Request request) {
+    RunningCommand::Walk& walk = worker.run.walk;
     indexer_.follow_database();
-    const QueryJob::Node node{*node_.store, indexer_, cursors_, node_.environment.clock, has_stopped_};
-    const auto job = std::make_shared<QueryJob>(node, std::move(*request));
+    cursors_.fit_to_memory(static_cast<uint64_t>(node_.config.live.maxmemory_bytes.load()));
+    const QueryJob::Node node{*node_.store, indexer_, cursors_, query_memory_, node_.environment.clock,
+                              has_stopped_};
+    const auto job = std::make_shared<QueryJob>(node, std::move(request));
     if (worker.locks.holds_all()) {
         worker.keyspaces[0]->finish();  // the earlier commands of the transaction or script
         job->run(HeldShards::all);
@@ -228,6 +264,7 @@ SearchFacts SearchService::facts() const {
                       .unreadable_keys = indexer_.unreadable_keys(),
                       .cursors = cursors_.size(),
                       .cursor_bytes = cursors_.bytes(),
+                      .query_bytes = query_memory_.bytes(),
                       .is_full = indexer_.is_full()};
     for (const auto set = indexer_.current(); const auto& kept : set->indexes()) {
         const SearchIndex::Figures figures = kept->figures();

@@ -52,6 +52,9 @@ class SearchService final : public SearchAccess {
 
     IndexCatalog& catalog() { return catalog_; }
     Indexer& indexer() { return indexer_; }
+    const QueryMemory& query_memory() const { return query_memory_; }
+    /// The memory of running queries and of cursors, which doesn't count toward maxmemory.
+    uint64_t query_bytes() const { return query_memory_.bytes() + cursors_.bytes(); }
 
     std::shared_ptr<const IndexDefinitions> definitions() const override { return catalog_.definitions(); }
     Result<void> change(const Edit& edit) override;
@@ -61,12 +64,15 @@ class SearchService final : public SearchAccess {
         return catalog_.merge_and_store(updates);
     }
     void run_query(Call& call, QueryKind kind) override;
+    void read_cursor(Call& call, uint64_t id, std::optional<uint64_t> count) override;
     CursorTable& cursors() override { return cursors_; }
     SearchFacts facts() const override;
 
   private:
     void adopt(const IndexDefinitions& definitions);
-    Result<QueryJob::Request> request_of(const Call& call, ClientCore& client, QueryKind kind) const;
+    Result<QueryJob::Request> request_of(const Call& call, ClientCore& client, QueryKind kind,
+                                         size_t index_at) const;
+    void start_job(Call& call, WorkerCore& worker, QueryJob::Request request);
     Indexer::Node node_of_indexer();
     void ask_for_room();
     void make_room(WorkerCore& worker);
@@ -76,6 +82,7 @@ class SearchService final : public SearchAccess {
     NodeCore& node_;
     Indexer indexer_;
     CursorTable cursors_;
+    QueryMemory query_memory_;
     IndexCatalog catalog_;
     GraphFiles graphs_;
     std::atomic<unsigned> indexing_threads_{0};
