@@ -66,6 +66,7 @@ inline std::string float_blob(const std::vector<float>& numbers) {
 class SearchFixture {
   public:
     using Words = std::vector<std::string>;
+    using Views = std::vector<std::string_view>;
 
     /// Splits at blanks.
     static Words words_of(std::string_view text) {
@@ -130,6 +131,19 @@ class SearchFixture {
         return reply_line(run("FT.AGGREGATE", joined(query, options, more)));
     }
 
+    Result<Words> make_parts(const IndexQuery& query) {
+        Words parts;
+        for (unsigned i = 0; i < part_count; ++i) {
+            ShardSet shards;
+            for (unsigned shard = i; shard < kShards; shard += part_count) shards.set(shard);
+            const PartScope scope{shards, documents, watch, max_bytes, part_count == 1, indexed_share};
+            Result<std::string> part = query.make_part(*index, scope);
+            if (!part) return fail(part.error());
+            parts.push_back(std::move(*part));
+        }
+        return parts;
+    }
+
     MemoryDocuments documents;
     std::unique_ptr<SearchIndex> index;
     CursorTable cursors{1, 1};
@@ -144,8 +158,6 @@ class SearchFixture {
     std::function<void(std::vector<std::string>&)> before_merge;
 
   private:
-    using Views = std::vector<std::string_view>;
-
     static Words joined(std::string_view query, std::string_view options, const Words& more) {
         Words words = words_of(options);
         words.emplace(words.begin(), query);
@@ -160,17 +172,11 @@ class SearchFixture {
                            : word_is(command, "FT.INFO")      ? parse_info_query(definition, words)
                                                               : parse_tag_values_query(definition, words);
         if (!query) return fail(query.error());
-        std::vector<std::string> parts;
-        for (unsigned i = 0; i < part_count; ++i) {
-            ShardSet shards;
-            for (unsigned shard = i; shard < kShards; shard += part_count) shards.set(shard);
-            const PartScope scope{shards, documents, watch, max_bytes, part_count == 1, indexed_share};
-            Result<std::string> part = (*query)->make_part(*index, scope);
-            if (!part) return fail(part.error());
-            parts.push_back(std::move(*part));
-        }
-        if (before_merge) before_merge(parts);
-        return (*query)->merge(Views(parts.begin(), parts.end()), {cursors, now_ms, watch, max_bytes}, reply);
+        Result<Words> parts = make_parts(**query);
+        if (!parts) return fail(parts.error());
+        if (before_merge) before_merge(*parts);
+        return (*query)->merge(Views(parts->begin(), parts->end()), {cursors, now_ms, watch, max_bytes},
+                               reply);
     }
 };
 

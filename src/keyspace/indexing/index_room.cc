@@ -77,7 +77,9 @@ std::shared_ptr<KeptIndex> IndexRoom::index_to_stop(bool has_eviction_failed) co
 
 KeptIndex::Stop IndexRoom::stop_of(const KeptIndex& index, uint64_t wanted_bytes) const {
     constexpr double kMaxShare = 0.99;  // clients take 1 for a whole index
-    const auto own_bytes = static_cast<int64_t>(index.figures().used_bytes());
+    auto own_bytes = static_cast<int64_t>(index.figures().used_bytes());
+    // The size of a whole index is known, so it needn't wait for the eighth that may_fit_now() adds.
+    if (index.is_built() && wanted_bytes == 0) own_bytes = own_bytes / 9 * 8;
     return {
         .error = fmt::format(
             "OOM the index is stopped, because it doesn't fit into the memory limit of {} MB. It is built "

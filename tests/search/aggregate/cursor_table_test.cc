@@ -24,7 +24,7 @@ class CursorTableTest : public testing::Test {
     std::string read(uint64_t id, std::optional<uint64_t> count = {}, int64_t now_ms = 0) {
         return reply_of(table_.read({id, "idx"}, count, now_ms, reply_));
     }
-    std::string reply_of(const Result<void>& result) {
+    std::string reply_of(const auto& result) {
         std::string text = result ? std::string(buffer_.view()) : result.error().message;
         reply_.rewind(0);
         return text;

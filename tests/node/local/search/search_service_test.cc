@@ -169,6 +169,43 @@ TEST_F(Searches, EvictionCountsOnTheIndexToShrink) {
     EXPECT_GT(keys, kKeys * 2 / 3);
 }
 
+TEST_F(Searches, AnIndexGivesMemoryBackWhileItAnswersAndFollowsWrites) {
+    constexpr int kKeys = 1000;
+    Connection& client = begin();
+    std::string deletion = "DEL";
+    for (int i = 0; i < kKeys; ++i) {
+        std::string tags = "all";
+        for (int tag = 0; tag < 30; ++tag) tags += fmt::format(",{}x{}", i, tag);
+        client(fmt::format("HSET d:{} t {}", i, tags));
+        if (i != 0) deletion += fmt::format(" d:{}", i - 1);
+    }
+    pass_ms(100);
+    Indexer& indexer = node->core().search->indexer();
+    const auto index_bytes = [this] { return node->core().search->facts().indexes.at(0).bytes; };
+    const uint64_t whole = index_bytes();
+    client.send_only(deletion + "\r\n");
+    while (indexer.current()->indexes().size() == 1) ASSERT_TRUE(indexer.step().value_or(false));
+    client.send_only("HSET d:new t all\r\n");
+    EXPECT_TRUE(indexer.current()->find("i")->is_built());
+    EXPECT_FALSE(indexer.current()->indexes().back()->is_built());
+    client.take();
+    pass_ms(100);
+    pass_ms(100);
+    EXPECT_EQ(indexer.current()->indexes().size(), 1U);
+    EXPECT_THAT(tagged(client, "all"), ElementsAre("d:999", "d:new"));
+    EXPECT_LT(index_bytes(), whole / 50);
+}
+
+TEST_F(Searches, ACursorIsReadInsideAndOutsideATransaction) {
+    Connection& client = begin();
+    client("HSET d:1 t a\r\nHSET d:2 t b\r\nHSET d:3 t c");
+    const ReplyTree first = reply_tree(client("FT.AGGREGATE i * LOAD 1 @t WITHCURSOR COUNT 1"));
+    const std::string read = "FT.CURSOR READ i " + first.items.at(1).text;
+    client("MULTI\r\nHSET d:2 t changed\r\n" + read);
+    EXPECT_THAT(client("EXEC"), HasSubstr("changed"));
+    EXPECT_EQ(client(read), "*2\r\n*2\r\n:3\r\n*2\r\n$1\r\nt\r\n$1\r\nc\r\n:0\r\n");
+}
+
 TEST_F(Searches, AUserNeedsAllPrefixesOfAnIndex) {
     Connection& admin = begin();
     admin("HSET d:secret t a\r\nACL SETUSER u on nopass +@all ~d:public*");
