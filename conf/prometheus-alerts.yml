@@ -123,6 +123,13 @@ groups:
           summary: "{{ $labels.instance }} found damaged data on its disk"
           description: "A cluster node restores the data from the other replicas. Check the disk."
 
+      - alert: TorcSearchLacksMemory
+        expr: torc_search_stopped_indexes > 0 or torc_search_indexes_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the search indexes don't fit into memory, so queries or writes fail"
+
       - alert: TorcBackupFailed
         expr: torc_backup_ok == 0
         for: 1m

@@ -62,7 +62,20 @@ void check_import(const SurveyedNode& node, HealthFindings& findings) {
         node.address);
 }
 
+void check_search_memory(const SurveyedNode& node, HealthFindings& findings) {
+    const bool has_stopped = node.number("search_stopped_indexes") > 0;
+    if (!has_stopped && node.number("search_indexes_full") == 0) return;
+    findings.add(
+        Severity::critical, HealthCheck::memory,
+        has_stopped
+            ? "A search index doesn't fit into memory, so its queries fail."
+            : "The search indexes have filled their share of memory, so writes of their keys get -OOM.",
+        "Add memory and raise maxmemory, drop an index, or delete keys. INFO search shows the indexes.",
+        node.address);
+}
+
 void check_memory(const SurveyedNode& node, HealthFindings& findings) {
+    check_search_memory(node, findings);
     const double configured = node.number("maxmemory"), machine = node.number("total_system_memory");
     // This is the bound on resident memory in docs/guide/memory.md.
     if (configured > 0 && machine > 0 && 1.25 * configured + 30 * kMegabyte > machine)

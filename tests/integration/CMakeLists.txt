@@ -103,7 +103,7 @@ torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND ${py
 # These two are skipped unless TORC_SEARCH_ANSWERS names a folder of recorded answers.
 torc_test(NAME process.search_answers LABELS process TIMEOUT 300 COMMAND ${python} ${here}/search/answers_test.py ${server})
 torc_test(FULL NAME process.search_answers_cluster LABELS process TIMEOUT 900 COMMAND ${python} ${here}/search/answers_test.py ${server} --nodes 5)
-foreach(subject model load definitions damage privacy)
+foreach(subject model load definitions damage privacy memory)
   set(search_${subject} ${python} ${here}/search/${subject}_test.py ${server} --tool ${tool})
   torc_test(FULL NAME process.search_${subject}_all LABELS process TIMEOUT 600 ALSO asan tsan COMMAND ${search_${subject}})
   foreach(nodes 3 5)
@@ -113,6 +113,7 @@ foreach(subject model load definitions damage privacy)
 endforeach()
 torc_test(NAME process.search_model LABELS process TIMEOUT 120 COMMAND ${search_model} --seconds 1 -k changes -k scripts -k swaps)
 torc_test(NAME process.search_load LABELS process TIMEOUT 120 COMMAND ${search_load} --nodes 3 --seconds 2 -k races)
+torc_test(NAME process.search_memory LABELS process TIMEOUT 180 COMMAND ${search_memory})
 torc_test(NAME process.search_privacy LABELS process TIMEOUT 120 COMMAND ${search_privacy})
 
 # ---- cluster: commands and membership of a cluster

@@ -151,7 +151,9 @@ void memory(const InfoSource& from, InfoText& out) {
     out.field("rss_overhead_bytes", static_cast<int64_t>(memory.rss - memory.allocator_resident));
     out.field("mem_fragmentation_ratio", "{:.2f}", ratio(memory.rss, memory.used));
     out.field("mem_fragmentation_bytes", static_cast<int64_t>(memory.rss - memory.used));
-    out.field("mem_not_counted_for_evict", memory.startup + memory.log_buffer_bytes);
+    const SearchFacts search = search_facts_of(from.node);
+    out.field("mem_not_counted_for_evict",
+              memory.startup + memory.log_buffer_bytes + search.query_bytes + search.cursor_bytes);
     out.zeros({"mem_replication_backlog", "mem_total_replication_buffers", "mem_clients_slaves"});
     out.field("mem_clients_normal", from.facts.clients.memory_bytes);
     out.field("mem_cluster_links", 0);
@@ -451,14 +453,16 @@ void search(const InfoSource& from, InfoText& out) {
     out.field("search_documents", sum_over_indexes(facts, &Index::documents));
     out.field("search_backlog_keys", facts.backlog_keys);
     out.field("search_unreadable_keys", facts.unreadable_keys);
+    out.field("search_stopped_indexes", facts.stopped_indexes);
+    out.field("search_indexes_full", facts.is_full ? 1 : 0);
     out.field("search_cursors", facts.cursors);
     out.field("search_cursor_bytes", facts.cursor_bytes);
     for (size_t i = 0; i < facts.indexes.size(); ++i) {
         const Index& index = facts.indexes[i];
         out.field(fmt::format("search_index{}", i),
-                  "name={},documents={},bytes={},unlinked_vectors={},built_percent={:.0f}",
+                  "name={},documents={},bytes={},unlinked_vectors={},built_percent={:.0f}{}",
                   index_name_for_info(index.name), index.documents, index.bytes, index.unlinked_vectors,
-                  std::floor(index.indexed_share * 100));
+                  std::floor(index.indexed_share * 100), index.is_stopped ? ",stopped=1" : "");
     }
 }
 

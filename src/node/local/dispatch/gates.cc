@@ -19,10 +19,12 @@
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "keyspace/cluster_state/replica_disks.h"
+#include "keyspace/indexing/indexer.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 #include "node/local/dispatch/disk_faults.h"
+#include "node/local/dispatch/index_gate.h"
 #include "node/local/dispatch/min_replicas.h"
 #include "rdb/module_data.h"
 #include "rdb/module_payload.h"
@@ -136,6 +138,7 @@ bool fits_memory(const GateInput& in, std::string& why) {
     in.worker.out_of_memory = in.worker.has_no_room = false;
     const int64_t limit = in.node.config.live.maxmemory_bytes.load(std::memory_order_relaxed);
     if (__builtin_expect(limit == 0, 1) || in.node.loading.load(std::memory_order_acquire)) return true;
+    if (__builtin_expect(in.node.indexer->is_full(), 0) && !spares_full_indexes(in, why)) return false;
     // Commands that free memory, and reads, go on; the attempt to make room is for those that need it.
     bool needs_room = has(in, kDenyOom);
     if (in.client.in_multi && runs_queue(in.spec))
@@ -437,6 +440,7 @@ bool waits_for_flush(const GateInput& in) {
 
 bool lasting_gates_are_open(const NodeCore& node, const ClientState& client) {
     return client.authenticated && client.access != nullptr && client.access->is_unrestricted() &&
+           !node.indexer->is_full() &&
            !is_listening(client) && !client.in_multi && client.source_epoch == 0 &&
            node.config.live.min_replicas_to_write.load(std::memory_order_relaxed) == 0 &&
            !node.loading.load(std::memory_order_acquire) && !node.importing.load(std::memory_order_relaxed);
