@@ -9,7 +9,7 @@ namespace torc {
 namespace {
 namespace index_room_cc {
 
-// Of the limit. A cache has neither bound, because eviction shrinks its indexes.
+// Of the limit. In a cache eviction shrinks the indexes, so only its builds have a bound, the whole limit.
 constexpr int64_t kFullPercent = 80, kStopPercent = 90;
 /// A lower maxmemory serves only to refuse writes, and costs no index.
 constexpr int64_t kMinLimitBytes = 8 << 20;
@@ -69,7 +69,8 @@ uint64_t IndexRoom::max_document_bytes() const {
 }
 
 std::shared_ptr<KeptIndex> IndexRoom::index_to_stop(bool has_eviction_failed) const {
-    if (left_of_share() >= 0 && !(has_eviction_failed && needs_eviction())) return nullptr;
+    const bool exceeds_share = left_of_share() < 0 && (!evicts_ || is_building_);
+    if (!exceeds_share && !(has_eviction_failed && needs_eviction())) return nullptr;
     return std::ranges::max(set_.indexes(), {}, [this](const std::shared_ptr<KeptIndex>& kept) {
         return std::tuple(set_.is_successor(*kept), kept->is_being_built(), kept->figures().bytes);
     });

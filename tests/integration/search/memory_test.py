@@ -137,11 +137,12 @@ class Memory(SearchCase):
         self.expect_stopped()
 
     def fill_cache(self, documents, body_bytes):
-        self.begin("--maxmemory-policy", "allkeys-lru", "--maxmemory", documents * body_bytes * 3 // 2)
+        self.begin("--maxmemory-policy", "allkeys-lru", "--maxmemory", 0)
         self.client.call(*CREATE, "n", "NUMERIC")
         self.write(["HSET", f"doc:{number}", "n", -number, "body", str(number).ljust(body_bytes)]
                    for number in range(documents))
         self.expect_count(documents)
+        self.set_limit(max(figure(node, "used_memory") for node in self.nodes) + 5 * MB)
 
     def test_a_cursor_holds_a_page(self):
         documents = 5000

@@ -37,6 +37,11 @@ bool ask_for_repair(NodeCore& node, const WalkedKey& key) {
     return true;
 }
 
+/// A node that follows a primary leaves evictions to that.
+MemoryLimit memory_limit_of(const NodeCore& node) {
+    return {node.config.live.maxmemory_bytes.load(), node.evicts() && node.follow.epoch() == 0};
+}
+
 /// A quarter above the automatic limit the machine's memory ends. Under maxmemory, `max-reply-size` is the
 /// bound.
 int64_t room_for_queries(const NodeCore& node) {
@@ -61,8 +66,7 @@ Indexer::Node SearchService::node_of_indexer() {
     using namespace search_service_cc;
     return {.find_place = [this] { return place_of_keys(node_); },
             .repair = [this](const WalkedKey& key) { return ask_for_repair(node_, key); },
-            .memory_limit =
-                [this] { return MemoryLimit{node_.config.live.maxmemory_bytes.load(), node_.evicts()}; },
+            .memory_limit = [this] { return memory_limit_of(node_); },
             .make_room = [this] { ask_for_room(); }};
 }
 

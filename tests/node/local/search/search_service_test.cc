@@ -167,6 +167,7 @@ TEST_F(Searches, EvictionCountsOnTheIndexToShrink) {
     const int64_t keys = reply_tree(client("DBSIZE")).number();
     EXPECT_LT(keys, kKeys);
     EXPECT_GT(keys, kKeys * 2 / 3);
+    EXPECT_EQ(node->core().search->facts().stopped_indexes, 0U);
 }
 
 TEST_F(Searches, AnIndexGivesMemoryBackWhileItAnswersAndFollowsWrites) {
