@@ -50,18 +50,22 @@ int64_t IndexRoom::room_for_build() const {
     return std::min(left_of_share(), limit_bytes_ - used_bytes_ + static_cast<int64_t>(movable));
 }
 
-bool IndexRoom::is_full() const {
-    return !evicts_ &&
-           index_bytes_ - spare_bytes_ - successor_bytes_ > limit_bytes_ / 100 * index_room_cc::kFullPercent;
+/// Buffers can't move to disk either. They come and go, so they count here, but stop no index.
+int64_t IndexRoom::left_until_full() const {
+    const int64_t shared =
+        std::max(limit_bytes_ - static_cast<int64_t>(store_.other_bytes()), limit_bytes_ / 2);
+    return shared / 100 * index_room_cc::kFullPercent - (index_bytes_ - spare_bytes_ - successor_bytes_);
 }
 
+bool IndexRoom::is_full() const {
+    return !evicts_ && left_until_full() < 0;
+}
+
+/// A cache evicts too much if its indexes grow in leaps, since they free their part of a key only later.
 int64_t IndexRoom::max_backlog_keys() const {
-    using namespace index_room_cc;
     constexpr int64_t kMinKeys = 8;
-    const int64_t until_full = left_of_share() - limit_bytes_ / 100 * (kStopPercent - kFullPercent);
-    const int64_t bytes =
-        evicts_ ? limit_bytes_ / 8 : std::max<int64_t>(until_full, 0) / 2 + limit_bytes_ / 64;
-    return std::max(bytes / bytes_per_key_, kMinKeys);
+    const int64_t spare = evicts_ ? limit_bytes_ / 64 : std::max<int64_t>(left_until_full(), 0) / 2;
+    return std::max((spare + limit_bytes_ / 64) / bytes_per_key_, kMinKeys);
 }
 
 uint64_t IndexRoom::max_document_bytes() const {

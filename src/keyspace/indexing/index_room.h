@@ -44,6 +44,7 @@ class IndexRoom {
     bool should_shrink(const KeptIndex& index) const;
 
   private:
+    int64_t left_until_full() const;
     int64_t left_of_share() const;
     int64_t room_for_build() const;
     uint64_t keys() const { return store_.db_size(set_.place().physical_db()); }

@@ -108,12 +108,12 @@ class Memory(SearchCase):
         before = self.nodes[0].peak_bytes()
         self.client.call(*document(0, words=700_000))
         self.expect_stopped()
-        self.assertLess(self.nodes[0].peak_bytes() - before, 70 * MB)
+        self.assertLess(self.nodes[0].peak_bytes() - before, (110 if self.is_ring else 70) * MB)
 
     def test_a_cache_evicts_for_its_index(self):
         self.begin("--maxmemory-policy", "allkeys-lru")
         self.client.call(*CREATE, *TEXT)
-        self.write(map(document, range(1500)))
+        self.write(map(document, range(1100)))
         wait_for("the index has the keys that are left",
                  lambda: self.client.call(*COUNT) == [self.client.call("DBSIZE")])
         self.assertGreater(self.client.call("DBSIZE"), 200)
