@@ -17,6 +17,7 @@ CREATE = "FT.CREATE index PREFIX 1 doc: SCHEMA kind TAG".split()
 TEXT = "text TEXT NOSTEM".split()
 VECTOR = "v VECTOR HNSW 10 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 512 EF_CONSTRUCTION 4".split()  # 4 KB of links
 AGGREGATE = "FT.AGGREGATE index *".split()
+SET_TEXT = "return redis.call('HSET', KEYS[1], 'text', ARGV[1])"
 COUNT = "FT.SEARCH index * LIMIT 0 0".split()
 
 
@@ -90,14 +91,17 @@ class Memory(SearchCase):
         self.client.call(*CREATE, *TEXT)
         replies = self.client.pipeline([document(number) for number in range(1500)], chunk=500)
         self.assertRegex(str(replies[-1]), "^OOM .* search indexes")
-        script = ["EVAL", "return redis.call('HSET', KEYS[1], 'text', 'more')", 1]
-        self.assertRaisesRegex(ErrorReply, "OOM", self.client.call, *script, "doc:new")
-        self.assertEqual(self.client.call(*script, "other"), 1)
-        self.assertGreater(replies.count(2), 400)
-        self.assertEqual(self.client.call(*COUNT), [replies.count(2)])
+        # The room varies a little with the node's buffers, so some of these may still fit.
+        replies += self.client.pipeline([["EVAL", SET_TEXT, 1, f"doc:{number}", document(number)[-1]]
+                                         for number in range(1500, 1800)], chunk=20)
+        self.assertIn("OOM", str(replies[-1]))
+        self.assertEqual(self.client.call("EVAL", SET_TEXT, 1, "other", "text"), 1)
+        stored = sum(not isinstance(reply, ErrorReply) for reply in replies)
+        self.assertGreater(stored, 400)
+        self.assertEqual(self.client.call(*COUNT), [stored])
         self.restart(self.nodes[0])
         self.client = self.connect(self.nodes[0])
-        self.expect_count(replies.count(2))
+        self.expect_count(stored)
         self.write(["DEL", f"doc:{number}"] for number in range(200))
         wait_for("there is room again", lambda: self.client.call(*document(0)), ignoring=(ErrorReply,))
 

@@ -107,18 +107,25 @@ class MachineLimits(unittest.TestCase):
         wait_for("most clients are closed", lambda: int(node.info("stats")["evicted_clients"]) > 50, 20)
         self.assertEqual(node.call("GET", 1), VALUE)
 
-    def test_an_index_or_a_query_beyond_the_address_space_ends_neither_the_server_nor_its_next_start(self):
+    def test_an_index_beyond_the_address_space_ends_neither_the_server_nor_its_next_start(self):
         node = self.start(ADDRESS_LIMIT, "--io-threads", "2")
         self.fill_hashes(node, 1500, lambda number: " ".join(f"w{number}x{word}" for word in range(2000)))
         node.call("FT.CREATE", "names", "SCHEMA", "name", "TAG")
-        with self.assertRaisesRegex(ErrorReply, "^OOM the running queries"):
-            node.call("FT.AGGREGATE", "names", "*", "LOAD", "*", "APPLY", "@text", "AS", "copy")
         node.call("FT.CREATE", "words", "SCHEMA", "text", "TEXT", "NOSTEM")
         wait_for("the index is stopped", lambda: node.info("search")["search_stopped_indexes"] == "1")
         node.kill()
         node.start().wait_ready()
         wait_for("it is stopped again", lambda: node.info("search")["search_stopped_indexes"] == "1")
         self.assertEqual(node.call("FT.SEARCH", "names", "*", "LIMIT", 0, 0), [1500])
+
+    def test_a_query_takes_only_what_the_cgroup_has_left(self):
+        node = self.start_in({"cgroup": "0::/", "mountinfo": f"1 1 0:1 / {self.root}/v2 rw - cgroup2 none rw",
+                              "v2/memory.max": str(64 << 20)})
+        self.fill_hashes(node, 1500, lambda _: VALUE)
+        node.call("FT.CREATE", "names", "SCHEMA", "name", "TAG")
+        query = ["FT.AGGREGATE", "names", "*", "LOAD", "*", "LIMIT", 0, 300]
+        self.assertRaisesRegex(ErrorReply, "^OOM the running queries", node.call, *query)
+        self.assertEqual(len(node.call(*query, "WITHCURSOR", "COUNT", 20)[0]), 21)
 
     def fill_hashes(self, node, count, text_of):
         with node.client(60) as client:
