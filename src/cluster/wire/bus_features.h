@@ -71,6 +71,7 @@ enum : uint16_t {
     kStepOptions = 11,        // steps with options, reserved dots, shipped commands or parts of values
     kSearch = 11,             // definitions of search indexes, and the parts of queries
     kBulkRepair = 11,         // exchanges with sizes, streams and keys outside tables, or for a handoff
+    kCursorRounds = 12,       // the rounds by which a cursor makes its pages
     kFollowing = 12,          // a node says that it follows a Redis primary
     kSharedSettings = 12,     // settings that CONFIG SET changes on all nodes
     kMessageAcks = 12,        // numbered messages for subscribers, and their acknowledgements

@@ -151,7 +151,7 @@ Result<QueryJob::Request> SearchService::request_of(const Call& call, ClientCore
         .max_bytes = call.reply.room(),
         .max_bytes_of_all = search_service_cc::room_for_queries(node_),
         .may_take_rounds =
-            node_.cluster == nullptr || node_.cluster->common_bus_version.load() >= bus_since::kSmallRepairs};
+            node_.cluster == nullptr || node_.cluster->common_bus_version.load() >= bus_since::kCursorRounds};
     if (const auto& shards = client.cluster.request.walked_shards) request.part_of = *shards;
     RoutedSearch* const routed = client.cluster.command.search.get();
     if (routed == nullptr) return request;
