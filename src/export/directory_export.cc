@@ -65,7 +65,7 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     out.add_indexes(*indexes);
     const auto pages = std::make_unique<PageSnapshots>();
     const auto snapshot = std::make_unique<Snapshot>(**store, *pages);
-    snapshot->begin({&out, *databases, now_ms, true, true});
+    snapshot->begin({&out, *databases, now_ms, true});
     for (auto state = Snapshot::State::goes_on; state == Snapshot::State::goes_on && !out.failed();) {
         state = snapshot->step(kBucketsAtOnce);
         if (state == Snapshot::State::failed) return fail(snapshot->error());

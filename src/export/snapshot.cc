@@ -4,7 +4,9 @@
 
 #include "base/io/log.h"
 #include "cluster/wire/slots.h"
+#include "export/field_expiry_keys.h"
 #include "rdb/portable_payload.h"
+#include "types/hash/hash_value.h"
 
 namespace torc {
 namespace {
@@ -20,7 +22,7 @@ void Snapshot::begin(const Terms& terms) {
     db_ = 0;
     cursor_ = 0;
     place_ = 0;
-    unreadable_ = without_expiry_ = 0;
+    unreadable_ = 0;
     status_ = {};
     missed_lock_.reset();
     spoiled_ = false;
@@ -52,19 +54,14 @@ std::optional<DumpedKey> Snapshot::dump(const StoredKey& key, std::string_view n
             log_warning("Export: {:?} is damaged and left out; others may be, too", name);
         return std::nullopt;
     }
-    if (!terms_.field_expiry && has_field_expiry(dumped->payload)) {
-        if (without_expiry_.fetch_add(1) == 0)
-            log_warning(
-                "Export: {:?} has fields with an expiry, which needs redis-server 7.4 or later: they are "
-                "exported without it",
-                name);
-        dumped->payload = without_field_expiry(std::move(dumped->payload));
-    }
+    if (terms_.field_expiry != nullptr && has_field_expiry(dumped->payload)) terms_.field_expiry->expect();
     return dumped;
 }
 
 bool Snapshot::freeze(const StoredKey& key, std::string_view name, PagePlace home) {
     if (!page_owner(key.type, key.value)) return false;
+    if (terms_.field_expiry != nullptr && key.type == ValueType::hash && has_expiring_fields(key.value))
+        terms_.field_expiry->expect();
     Frozen frozen{std::string(name), FrozenValue(store_, pages_, key, home)};
     const std::lock_guard guard(mutex_);
     frozen_.push_back(std::move(frozen));
@@ -73,7 +70,10 @@ bool Snapshot::freeze(const StoredKey& key, std::string_view name, PagePlace hom
 
 void Snapshot::add_key(unsigned db, std::string_view name, const DumpedKey& value) {
     const std::lock_guard guard(out_mutex_);
-    terms_.out->add_key(db, name, value.payload, value.expire_at_ms);
+    if (terms_.field_expiry != nullptr)
+        terms_.field_expiry->add_key(db, name, value.payload, value.expire_at_ms);
+    else
+        terms_.out->add_key(db, name, value.payload, value.expire_at_ms);
 }
 
 void Snapshot::write(const StoredKey& key, std::string_view name, Names& seen) {

@@ -30,6 +30,8 @@
 
 namespace torc {
 
+class FieldExpiryKeys;
+
 class Snapshot final : public PastValues {
   public:
     /// Commands must report their changes of pages to `pages`.
@@ -40,7 +42,8 @@ class Snapshot final : public PastValues {
         unsigned databases = 16;
         int64_t now_ms = 0;
         bool compress = true;
-        bool field_expiry = false;  // hashes whose fields expire are written as such, which 7.0 can't load
+        /// If null, hashes whose fields expire are written as such, which only Redis 7.4 and later load.
+        FieldExpiryKeys* field_expiry = nullptr;
     };
     /// All shards are locked, and this object has no snapshot running. Until the end, keep() must be called
     /// before each change.
@@ -105,7 +108,7 @@ class Snapshot final : public PastValues {
     uint64_t cursor_ = 0;
     std::optional<ShardId> missed_lock_;  // of the pages of a key in the bucket that is being walked
     Result<void> status_;                 // only step() changes it
-    std::atomic<uint64_t> unreadable_{0}, without_expiry_{0};
+    std::atomic<uint64_t> unreadable_{0};
 
     std::mutex out_mutex_;  // guards terms_.out
     std::mutex mutex_;      // guards what follows; never held while the file is written

@@ -11,6 +11,7 @@
 #include "base/text/ascii.h"
 #include "import/client_form.h"
 #include "resp/command_text.h"
+#include "resp/optional_command.h"
 #include "resp/wrapped_command.h"
 
 namespace torc {
@@ -262,6 +263,7 @@ ReplicaProtocol::Step ReplicaProtocol::read_command() {
         if (result.status == ParseStatus::error) return refuse("its stream is malformed: " + parser_.error());
         if (result.status == ParseStatus::incomplete) return Step::wait;
         if (!unwrap_command(words_, kNoLimits)) return refuse("its stream has a malformed command in a PING");
+        unwrap_optional_command(words_);
         const bool asks = words_.size() > 1 && word_is(words_[0], "replconf") && word_is(words_[1], "getack");
         const LoggedCommand form = to_client_form(words_, source_version_);
         const bool is_shown = note_command() && form != LoggedCommand::has_no_effect;
@@ -279,7 +281,7 @@ ReplicaProtocol::Step ReplicaProtocol::read_command() {
 
 bool ReplicaProtocol::note_command() {
     const std::string_view name = words_[0];
-    if (word_is(name, "ping") || word_is(name, "replconf")) return false;
+    if (word_is(name, "ping") || word_is(name, "replconf") || is_not_for_torc(words_)) return false;
     if (word_is(name, "multi")) in_transaction_ = true;
     if (word_is(name, "exec")) in_transaction_ = false;
     if (word_is(name, "select") && words_.size() == 2) (void)read_number(words_[1], stream_db_);

@@ -15,7 +15,7 @@ class SnapshotTest : public NodeFixture {
     void begin() {
         NodeCore& core = node->core();
         out.begin(clock.wall_ms());
-        core.snapshots->for_followers.begin({&out, 16, clock.wall_ms(), false, false});
+        core.snapshots->for_followers.begin({&out, 16, clock.wall_ms(), false});
         core.news_wishes |= KeyNews::kPast;
     }
     Snapshot::State step(unsigned buckets) { return node->core().snapshots->for_followers.step(buckets); }

@@ -377,8 +377,8 @@ class Stream(ReplicaCase):
 
 
 class NewerServers(ReplicaCase):
-    def follow(self, variable, field_expiry):
-        self.form(3, "--repl-field-expiry", "yes" if field_expiry else "no")
+    def follow(self, variable, *options):
+        self.form(3, *options)
         first, second, _ = self.by_role()
         self.fill()
         self.start_load()
@@ -391,13 +391,13 @@ class NewerServers(ReplicaCase):
         first.start().wait_ready()
         self.cluster.wait_settled()
         self.stop_load()
-        self.expect_same(variable, *replicas, field_expiry=field_expiry)
+        self.expect_same(variable, *replicas, field_expiry=True)
 
     def test_redis_8(self):
-        self.follow("TORC_REDIS8_BIN", True)
+        self.follow("TORC_REDIS8_BIN", "--repl-field-expiry", "yes")
 
     def test_valkey_9(self):
-        self.follow("TORC_VALKEY9_BIN", False)
+        self.follow("TORC_VALKEY9_BIN")
 
 
 if __name__ == "__main__":

@@ -2,14 +2,19 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
+#include <ranges>
+#include <vector>
 
 #include "rdb/back_lengths.h"
 #include "rdb/dump_payload.h"
+#include "rdb/expiring_fields.h"
 #include "rdb/portable_payload.h"
 #include "rdb/stream_payload.h"
 #include "rdb/value_pieces.h"
 #include "resp/command_text.h"
+#include "resp/optional_command.h"
 #include "resp/reply_tree.h"
 #include "resp/wrapped_command.h"
 
@@ -70,8 +75,29 @@ void ReplicaDialect::add_for_torc(ChangeDraft& draft, DbId db,
 
 void ReplicaDialect::add_field_expiry(ChangeDraft& draft, DbId db,
                                       std::span<const std::string_view> words) const {
-    field_expiry ? draft.add(db, words) : add_for_torc(draft, db, words);
+    field_expiry ? draft.add(db, words) : draft.add(db, as_optional_command(words));
 }
+
+namespace {
+
+constexpr size_t kMaxFieldsPerExpiry = 1000;
+
+/// Fields with the same time share a command.
+void add_field_times(const ReplicaDialect& dialect, ChangeDraft& draft, DbId db, std::string_view key,
+                     std::vector<ExpiringField> fields) {
+    std::ranges::sort(fields, {}, &ExpiringField::at_ms);
+    const auto have_same_time = [](const auto& one, const auto& other) { return one.at_ms == other.at_ms; };
+    for (const auto& same : fields | std::views::chunk_by(have_same_time)) {
+        for (const auto& some : same | std::views::chunk(kMaxFieldsPerExpiry)) {
+            const std::string at_ms = std::to_string(some.front().at_ms), count = std::to_string(some.size());
+            std::vector<std::string_view> words = {"HPEXPIREAT", key, at_ms, "FIELDS", count};
+            for (const ExpiringField& field : some) words.emplace_back(field.name);
+            dialect.add_field_expiry(draft, db, words);
+        }
+    }
+}
+
+}  // namespace
 
 void ReplicaDialect::add_restore(ChangeDraft& draft, DbId db, std::string_view key, int64_t expire_at_ms,
                                  std::string payload) const {
@@ -80,8 +106,9 @@ void ReplicaDialect::add_restore(ChangeDraft& draft, DbId db, std::string_view k
         return std::array<std::string_view, 6>{"RESTORE", key, at_ms, bytes, "REPLACE", "ABSTTL"};
     };
     if (!field_expiry && has_field_expiry(payload)) {
-        draft.add(db, restore(without_field_expiry(payload)));
-        return add_for_torc(draft, db, restore(payload));
+        SplitHash hash = split_field_expiry(payload);
+        draft.add(db, restore(hash.payload));
+        return add_field_times(*this, draft, db, key, std::move(hash.expiring));
     }
     // Replicas may disagree on the payload's listpacks, and don't say which they can read.
     if (with_back_lengths(payload, BackLengths::shorter)) {

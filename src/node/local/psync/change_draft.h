@@ -43,7 +43,8 @@ struct ReplicaDialect {
 
     /// Adds a command that only Torc replicas run (resp/wrapped_command.h).
     void add_for_torc(ChangeDraft& draft, DbId db, std::span<const std::string_view> words) const;
-    /// Adds a command that only the replicas run that know the expiry of hash fields.
+    /// Adds a command that only the replicas run that know the expiry of hash fields
+    /// (resp/optional_command.h).
     void add_field_expiry(ChangeDraft& draft, DbId db, std::span<const std::string_view> words) const;
     /// Replaces the key by a whole DUMP payload, of which each replica gets as much as it can hold.
     void add_restore(ChangeDraft& draft, DbId db, std::string_view key, int64_t expire_at_ms,

@@ -196,9 +196,14 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
 
 void FollowerTable::snapshot_ended() {
     const std::lock_guard guard(mutex_);
+    append_field_expiry_script();
+    for (const auto& follower : followers_) {
+        if (follower->state != FollowerLink::State::waits_for_file) continue;
+        if (follower->itself.only_data && job_->field_expiry_keys().is_expected())
+            log_warning("The RDB file has hash fields without their expiry, because repl-field-expiry is no");
+        follower->handle->wake();
+    }
     job_ = nullptr;
-    for (const auto& follower : followers_)
-        if (follower->state == FollowerLink::State::waits_for_file) follower->handle->wake();
 }
 
 // ---- sending
@@ -207,9 +212,22 @@ ReplicaDialect FollowerTable::dialect() const {
     return {config_.text("repl-field-expiry") == "yes", has_torc_replica_.load()};
 }
 
+void FollowerTable::append_field_expiry_script() {
+    if (job_ == nullptr || id_.empty()) return;
+    const std::string script = job_->field_expiry_keys().take_script();
+    if (script.empty()) return;
+    stream_.append(script);
+    wake_idle();
+}
+
+void FollowerTable::append(const ChangeDraft& draft) {
+    append_field_expiry_script();
+    stream_.append(draft);
+}
+
 uint64_t FollowerTable::publish(ChangeDraft& draft) {
     const std::lock_guard guard(mutex_);
-    if (!draft.empty()) stream_.append(draft);
+    if (!draft.empty()) append(draft);
     draft.clear();
     wake_idle();
     return stream_.end();
@@ -219,7 +237,7 @@ bool FollowerTable::publish_if(const ChangeDraft& draft, const std::function<boo
     const std::lock_guard guard(mutex_);
     if (!is_current()) return false;
     if (draft.empty()) return true;
-    stream_.append(draft);
+    append(draft);
     wake_idle();
     return true;
 }

@@ -117,6 +117,8 @@ class FollowerTable final : public Followers {
     bool is_stream_awaited() const;
     void begin_snapshot(WorkerHost& host, bool field_expiry);
     void snapshot_ended();
+    void append(const ChangeDraft& draft);
+    void append_field_expiry_script();
     void wake_idle();
     void ping(int64_t now_ms);
     void drop_slow(int64_t now_ms);

@@ -13,7 +13,7 @@ void CommandSource::stop() {
     listeners_.fetch_and(~static_cast<unsigned>(KeyNews::kFollowed));
 }
 
-void CommandSource::begin_snapshot(RdbWriter& out, bool field_expiry) {
+void CommandSource::begin_snapshot(RdbWriter& out, FieldExpiryKeys* field_expiry) {
     snapshots_.begin(snapshots_.for_followers, out, field_expiry);
 }
 

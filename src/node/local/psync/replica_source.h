@@ -50,7 +50,8 @@ class ReplicaSource {
 
     // ---- one snapshot at a time, after start()
     /// Writes the file's head and the functions. All shards are locked. `out` lives until end_snapshot().
-    virtual void begin_snapshot(RdbWriter& out, bool field_expiry) = 0;
+    /// So does `field_expiry`, which takes all keys in its place unless it is null.
+    virtual void begin_snapshot(RdbWriter& out, FieldExpiryKeys* field_expiry) = 0;
     /// Writes so many buckets, on the disk pool and without the mutex. Returns true if there are more.
     virtual Result<bool> step_snapshot(unsigned buckets) = 0;
     /// Follows the last step, on its thread. `gives_up`: that step returned true.
@@ -70,7 +71,7 @@ class CommandSource final : public ReplicaSource {
     void start(WorkerHost& host) override;
     void stop() override;
 
-    void begin_snapshot(RdbWriter& out, bool field_expiry) override;
+    void begin_snapshot(RdbWriter& out, FieldExpiryKeys* field_expiry) override;
     Result<bool> step_snapshot(unsigned buckets) override;
     void end_snapshot(bool gives_up) override;
     double snapshot_progress() const override;

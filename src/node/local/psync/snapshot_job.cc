@@ -1,8 +1,11 @@
 #include "node/local/psync/snapshot_job.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "base/io/log.h"
+#include "base/random/secure_random.h"
 #include "bus/worker_host.h"
 #include "node/local/psync/replica_source.h"
 
@@ -20,10 +23,11 @@ SnapshotJob::SnapshotJob(ReplicaSource& source, WorkerHost& host, Disk& disk, st
       field_expiry_(field_expiry),
       on_end_(std::move(on_end)),
       draft_(disk, std::move(path)),
-      out_([this](std::string_view piece) { return write(piece); }) {}
+      out_([this](std::string_view piece) { return write(piece); }),
+      field_expiry_keys_(out_, fmt::format("{:016x}", secure_random_seed())) {}
 
 void SnapshotJob::begin() {
-    source_.begin_snapshot(out_, field_expiry_);
+    source_.begin_snapshot(out_, field_expiry_ ? nullptr : &field_expiry_keys_);
     host_.run_blocking([self = shared_from_this()] { self->step(); });
 }
 
@@ -43,6 +47,7 @@ void SnapshotJob::step() {
     const bool has_more = stepped.value_or(false);
     if (has_more && !out_.failed()) return host_.run_blocking([self = shared_from_this()] { self->step(); });
     source_.end_snapshot(has_more);
+    field_expiry_keys_.finish();
     outcome_ = stepped ? out_.end() : fail(stepped.error());
     if (outcome_)
         log_notice("Snapshot for replicas: {} keys, {} bytes", out_.keys(), bytes());

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 
+#include "export/field_expiry_keys.h"
 #include "rdb/rdb_draft.h"
 #include "rdb/rdb_writer.h"
 
@@ -19,7 +20,7 @@ class WorkerHost;
 class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
   public:
     /// The file is created at `path` and unlinked at once. `on_end` runs on a thread of the disk pool when
-    /// the job is done or has failed.
+    /// the job is done or has failed. `field_expiry`: the replicas load hashes whose fields expire.
     SnapshotJob(ReplicaSource& source, WorkerHost& host, Disk& disk, std::string path, bool field_expiry,
                 std::function<void()> on_end);
 
@@ -31,6 +32,8 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
     /// Call it only when the job has failed.
     const Error& error() const { return outcome_.error(); }
     bool has_field_expiry() const { return field_expiry_; }
+    /// These carry the expiry of hash fields unless has_field_expiry().
+    FieldExpiryKeys& field_expiry_keys() { return field_expiry_keys_; }
     double progress() const;  // 0 to 1
     /// The file's size. Call this and read_at() only when the job is done.
     uint64_t bytes() const { return draft_.bytes(); }
@@ -51,6 +54,7 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
     Result<void> outcome_;
     RdbDraft draft_;
     RdbWriter out_;
+    FieldExpiryKeys field_expiry_keys_;
 };
 
 }  // namespace torc

@@ -19,7 +19,7 @@ Snapshots::Snapshots(Store& store, const Config& config, const Clock& clock, Nod
       node_(node),
       listeners_(listeners) {}
 
-void Snapshots::begin(Snapshot& snapshot, RdbWriter& out, bool field_expiry) {
+void Snapshots::begin(Snapshot& snapshot, RdbWriter& out, FieldExpiryKeys* field_expiry) {
     const int64_t now_ms = clock_.wall_ms();
     out.begin(now_ms);
     for (const auto& library : node_.functions().libraries()) out.add_function(library->code);

@@ -26,7 +26,7 @@ class Snapshots final : public PastValues {
 
     /// Writes the file's head, functions and search indexes to `out`, and begins `snapshot`, one of the two
     /// above. All shards are locked: this is the moment that the file shows.
-    void begin(Snapshot& snapshot, RdbWriter& out, bool field_expiry);
+    void begin(Snapshot& snapshot, RdbWriter& out, FieldExpiryKeys* field_expiry = nullptr);
     /// Once for each begin(), after the snapshot's last step.
     void note_end();
 

@@ -42,7 +42,7 @@ Result<void> RdbSave::begin() {
 
     const AllShardsLocked locks(*node_.store);
     if (node_.importing.load()) return fail(ErrorKind::busy, "the node's data is still being loaded");
-    node_.snapshots->begin(node_.snapshots->for_save, *out_, /*field_expiry=*/true);
+    node_.snapshots->begin(node_.snapshots->for_save, *out_);
     snapshot_runs_ = true;
     return {};
 }

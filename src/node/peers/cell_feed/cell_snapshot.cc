@@ -5,7 +5,7 @@
 #include "cluster/wire/cell_name.h"
 #include "cluster/wire/slots.h"
 #include "engine/key_cursor.h"
-#include "rdb/portable_payload.h"
+#include "export/field_expiry_keys.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
@@ -63,8 +63,10 @@ void CellSnapshot::write(const Found& key) {
         return;
     }
     const DatabaseKey shown = terms_.databases.key_of(key.name);
-    if (!terms_.field_expiry) dumped->payload = without_field_expiry(std::move(dumped->payload));
-    out_.add_key(shown.db, shown.key, dumped->payload, cell.key_expire_at_ms());
+    if (terms_.field_expiry != nullptr)
+        terms_.field_expiry->add_key(shown.db, shown.key, dumped->payload, cell.key_expire_at_ms());
+    else
+        out_.add_key(shown.db, shown.key, dumped->payload, cell.key_expire_at_ms());
 }
 
 }  // namespace torc

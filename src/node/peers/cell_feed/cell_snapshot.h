@@ -19,9 +19,11 @@
 
 namespace torc {
 
+class FieldExpiryKeys;
+
 struct CellDumpTerms {
     bool compress = false;
-    bool field_expiry = false;  // false: hash fields lose their expiry, which Redis 7.0 doesn't know
+    FieldExpiryKeys* field_expiry = nullptr;  // as in Snapshot::Terms
     DatabaseNumbers databases = {};
 };
 

@@ -270,7 +270,7 @@ void CellSource::repair(const std::string& key) {
 
 // ---- the snapshot
 
-void CellSource::begin_snapshot(RdbWriter& out, bool field_expiry) {
+void CellSource::begin_snapshot(RdbWriter& out, FieldExpiryKeys* field_expiry) {
     ++begun_snapshots_;
     makes_snapshot_ = true;
     snapshot_shard_ = 0;

@@ -42,7 +42,7 @@ class CellSource final : public ReplicaSource {
     uint64_t unsent_keys() const override { return journal_.keys(); }
     uint64_t unsent_bytes() const override { return journal_.bytes(); }
 
-    void begin_snapshot(RdbWriter& out, bool field_expiry) override;
+    void begin_snapshot(RdbWriter& out, FieldExpiryKeys* field_expiry) override;
     Result<bool> step_snapshot(unsigned buckets) override;
     void end_snapshot(bool gives_up) override;
     double snapshot_progress() const override;

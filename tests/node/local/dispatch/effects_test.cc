@@ -10,6 +10,11 @@ namespace {
 using testing::ElementsAre;
 using testing::StartsWith;
 
+/// As resp/optional_command.h sends a command on the key h.
+std::string if_known(const std::string& command) {
+    return "EVAL redis.pcall(unpack(ARGV)) 1 h " + command;
+}
+
 class Effects : public FollowedNode {
   protected:
     void SetUp() override {
@@ -75,8 +80,11 @@ TEST_F(Effects, OfAHashWhoseFieldsExpireAreTheFieldsThatChanged) {
     for (const int others : {1, 1000}) {  // in one record, and in pages
         for (int i = 0; i < others; ++i) (*client)("HSET h other" + std::to_string(i) + " value");
         effects();
-        EXPECT_THAT(of("HSETEX h PX 100 FIELDS 1 brief 5"), ElementsAre("HSET h brief 5"));
-        EXPECT_THAT(of("HINCRBY h brief 1"), ElementsAre("HSET h brief 6"));
+        const std::string expiry =
+            if_known("HPEXPIREAT h " + std::to_string(clock.wall_ms() + 100) + " FIELDS 1 brief");
+        EXPECT_THAT(of("HSETEX h PX 100 FIELDS 1 brief 5"),
+                    ElementsAre("MULTI", "HSET h brief 5", expiry, "EXEC"));
+        EXPECT_THAT(of("HINCRBY h brief 1"), ElementsAre("MULTI", "HSET h brief 6", expiry, "EXEC"));
         clock.advance_ms(200);
         EXPECT_THAT(of("HSET h new 1"), ElementsAre("MULTI", "HSET h new 1", "HDEL h brief", "EXEC"));
         EXPECT_THAT(of("HGETDEL h FIELDS 1 new"), ElementsAre("HDEL h new"));
@@ -86,15 +94,15 @@ TEST_F(Effects, OfAHashWhoseFieldsExpireAreTheFieldsThatChanged) {
 TEST_F(Effects, OfANewFieldExpiryLeaveOutTheValue) {
     (*client)("HSET h f value g other");
     effects();
-    EXPECT_THAT(of("HPEXPIRE h 100 FIELDS 1 f"), ElementsAre());
-    EXPECT_THAT(of("HPERSIST h FIELDS 1 f"), ElementsAre());
+    const std::string at = std::to_string(clock.wall_ms() + 100);
+    EXPECT_THAT(of("HPEXPIRE h 100 FIELDS 1 f"), ElementsAre(if_known("HPEXPIREAT h " + at + " FIELDS 1 f")));
+    EXPECT_THAT(of("HPERSIST h FIELDS 1 f"), ElementsAre(if_known("HSET h f value")));
     EXPECT_THAT(of("HPEXPIRE h 0 FIELDS 1 g"), ElementsAre("HDEL h g"));
 
     (*client)("CONFIG SET repl-field-expiry yes");
     settle();
     follower = &follow();
     of("SET a 2");
-    const std::string at = std::to_string(clock.wall_ms() + 100);
     EXPECT_THAT(of("HPEXPIRE h 100 FIELDS 1 f"), ElementsAre("HPEXPIREAT h " + at + " FIELDS 1 f"));
     EXPECT_THAT(of("HPERSIST h FIELDS 1 f"), ElementsAre("HSET h f value"));
 }
@@ -110,8 +118,9 @@ TEST_F(Effects, OfALaggingReplicaKeepAFieldThatItsPrimaryRenews) {
     primary.access_generation = 0;
     primary.source_epoch = node->following().epoch();
     of("HSET h f value g other");
-    EXPECT_THAT(of("HPEXPIREAT h 1000 FIELDS 1 f"), ElementsAre("HSET h f value"));
-    EXPECT_THAT(of("HPEXPIRE h 9000 FIELDS 1 f"), ElementsAre("HSET h f value"));
+    for (const char* command : {"HPEXPIREAT h 1000 FIELDS 1 f", "HPEXPIRE h 9000 FIELDS 1 f"})
+        EXPECT_THAT(of(command),
+                    ElementsAre("MULTI", "HSET h f value", StartsWith(if_known("HPEXPIREAT")), "EXEC"));
 }
 
 TEST_F(Effects, LeaveNoExpiredFieldsOfAHashThatHasGone) {
