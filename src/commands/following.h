@@ -6,6 +6,8 @@
 
 namespace torc {
 
+struct ClientState;
+
 struct FollowFacts {
     /// The names are those of ROLE.
     enum class Stage : uint8_t { connect, connecting, handshake, sync, connected };
@@ -21,6 +23,7 @@ struct FollowFacts {
             snapshot_read_bytes = 0;  // of a full synchronisation; 0: the source hasn't said
     /// The number of the primary's commands that this node doesn't have and has refused.
     uint64_t refused = 0;
+    std::string error;  // why the link is down; empty if that is unknown
 
     bool follows() const { return !host.empty(); }
 };
@@ -33,6 +36,12 @@ class Following {
     virtual bool follow(const std::string& host, int port) = 0;
     /// All shards must be locked, so that no command of the primary runs afterwards.
     virtual void stop_following() = 0;
+    /// REPLICAOF NO ONE: stops following, on a cluster for all nodes. Returns true if the client gets its OK
+    /// later, when the other nodes accept writes.
+    virtual bool promote(ClientState& /*client*/) {
+        stop_following();
+        return false;
+    }
     virtual FollowFacts facts() const = 0;
 };
 

@@ -69,6 +69,7 @@ ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, c
              .keeper = RingKeeper(disk, settings.directory, clock, cluster.self,
                                   settings.random_seed ^ 0x5eed0001, [this] { on_ring_adopted(); })},
       version_gate_(disk, settings.directory, cluster.self, state_.links.versions()),
+      follower_claim_(disk, settings.directory, cluster.self),
       member_file_(disk, settings.directory, "cluster-members"),
       handoff_file_(disk, settings.directory, "cluster-handoffs"),
       order_file_(disk, settings.directory, cluster.self) {
@@ -140,6 +141,8 @@ void ControlPlane::on_link_up(BusLink& link) {
     state_.links.on_link_up(link, state_.clock.wall_ms());
     learn_own_host(link);
     version_gate_.on_link_up(link.peer());
+    if (link.version() >= bus_since::kFollowing) follower_claim_.on_link_up(link.peer());
+    state_.links.send(ControlFrame::follower_claim, follower_claim_.take_outgoing());
     clock_sync_.on_link_up(link.peer());
     state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
     if (!begun_) return;
@@ -150,6 +153,7 @@ void ControlPlane::on_link_up(BusLink& link) {
 
 void ControlPlane::on_link_down(BusLink& link) {
     if (!state_.links.on_link_down(link)) return;
+    follower_claim_.on_last_link_down(link.peer());
     // Sentinel clients lose their connections to a killed node at this same moment, and ask about it at once.
     if (begun_ && state_.settings.sentinel_port != 0) refresh_snapshot();
 }
@@ -159,7 +163,8 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     const auto what = static_cast<ControlFrame>(payload.front());
     const NodeId from = link.peer();
     const std::string_view body = payload.substr(1);
-    // The announcement comes only once per link, so a node that is still loading must hear it too.
+    // These come only once per link, so a node that is still loading must hear them too.
+    if (what == ControlFrame::follower_claim) follower_claim_.on_message(from, body);
     if (what == ControlFrame::databases_enabled) version_gate_.on_announcement(from, body);
     changed_ |= what == ControlFrame::cluster_client_port;  // the topology has it, for redirects
     if (what == ControlFrame::sentinel_port || what == ControlFrame::cluster_client_port)
@@ -265,6 +270,7 @@ void ControlPlane::on_tick() {
     }
     member_file_.poll(*host_, ms);
     version_gate_.file().poll(*host_, ms);
+    follower_claim_.file().poll(*host_, ms);
 }
 
 void ControlPlane::tick_clock(Membership::Now at) {
@@ -321,6 +327,7 @@ void ControlPlane::pump() {
     state_.keeper.poll();
     take_over_.hold_claims(state_.keeper.uses_unsynced_ring() ||
                            backing_.must_wait_to_promise(state_.now_ms()));
+    state_.links.send(ControlFrame::follower_claim, follower_claim_.take_outgoing());
     state_.links.send(ControlFrame::membership, state_.membership.take_outgoing());
     state_.links.send(ControlFrame::agreement, state_.keeper.agreement().take_outgoing());
     state_.links.send(ControlFrame::founding, election_.take_outgoing());
@@ -381,6 +388,7 @@ void ControlPlane::on_ring_adopted() {
     handoffs_.on_ring(*before, table, cluster_.placement);
     driver_.on_ring_adopted(before->state());
     cluster_id_ = ring.cluster_id;
+    follower_claim_.set_cluster(ring.cluster_id);
     changed_ = true;
 }
 

@@ -22,6 +22,7 @@
 #include "control/peers/busy_watch.h"
 #include "control/peers/clock_sync.h"
 #include "control/peers/disk_reports.h"
+#include "control/peers/follower_claim.h"
 #include "control/peers/own_absence.h"
 #include "control/peers/step_down.h"
 #include "control/peers/take_over.h"
@@ -87,6 +88,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void make_primary(NodeId id) { submit([this, id] { driver_.make_primary(id); }); }
     /// Leaves a ring of one; hard: and forgets the other nodes.
     void reset(bool hard);
+    FollowerClaim& follower_claim() { return follower_claim_; }
     /// Null until the first tick.
     std::shared_ptr<const ClusterSnapshot> snapshot() const { return snapshots_.snapshot(); }
     /// What became of the last thing asked for, and what the node is doing, in words.
@@ -130,6 +132,7 @@ class ControlPlane final : public BusControl, public BusUser {
     ControlState state_;
     std::shared_ptr<const RingTable> table_;  // of state_.ring(); the published one may be older
     VersionGate version_gate_;
+    FollowerClaim follower_claim_;
     BackgroundFile member_file_;  // tells a restarted node its peers' addresses
     std::string saved_addresses_;
     HandoffTracker handoffs_;

@@ -36,6 +36,7 @@ enum class ControlFrame : uint8_t {
     handoffs = 33,
     script_kill = 40,
     cluster_client_port = 45,
+    follower_claim = 50,
 };
 
 class ControlLinks {

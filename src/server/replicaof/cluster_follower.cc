@@ -2,11 +2,18 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/config/config.h"
 #include "base/io/log.h"
 #include "commands/cluster_view.h"
 #include "commands/node_view.h"
+#include "control/control_plane.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/cluster_hooks.h"
 #include "node/local/core/left_out_file.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
 #include "node/local/psync/replica_source.h"
 #include "node/node.h"
 #include "resp/reply_tree.h"
@@ -22,11 +29,26 @@ using Stage = LiveImport::Stage;
 
 constexpr std::chrono::milliseconds kRest{1000};
 constexpr std::chrono::hours kUntilWoken{24};
+/// A frozen peer keeps its link, and can't confirm the claim.
+constexpr std::chrono::milliseconds kMaxConfirmationWait{2000}, kConfirmationPoll{10};
 
 std::unexpected<Error> keeps_its_keys() {
     return fail(ErrorKind::exists,
                 "the primary requires a full synchronization, but this cluster has keys, which are kept. To "
                 "replace them, send REPLICAOF NO ONE, FLUSHALL, and REPLICAOF again");
+}
+
+/// Any node may promote the cluster, since the one that replicates may be down. A node that has only waited
+/// for that one ends just its own wait.
+bool promote_cluster(NodeCore& node, ClientState& state, bool was_replica) {
+    FollowerClaim& claim = node.control->follower_claim();
+    if (claim.holder() == 0 || (was_replica && !claim.is_own())) return false;
+    claim.release();
+    // The peers get the release anyway, but the reply must not arrive before they have it.
+    ClientCore& client = node.clients.core_of(state);
+    const std::string_view words[] = {"replicaof", "no", "one"};
+    return client.feeder == nullptr && !state.in_multi &&
+           client.worker.coordinator->run_on_peers(client, words, "+OK\r\n");
 }
 
 }  // namespace
@@ -45,6 +67,11 @@ void ClusterFollower::start() {
     node_.following().on_primary_change([this] {
         is_outdated_ = true;
         alarm_.ring();
+    });
+    node_.following().on_promotion(std::bind_front(promote_cluster, std::ref(node_.core())));
+    claim().on_loss([&node = node_.core()] {
+        node.follow.stop_following();
+        node.config.note("replicaof", "");
     });
     thread_ = std::thread([this] { run(); });
 }
@@ -82,7 +109,30 @@ void ClusterFollower::update_primary() {
     if (before.number != primary_.number && !before.host.empty())
         log_notice("Stopped replicating from {}:{}", before.host, before.port);
     if (primary_.epoch == 0 || primary_.epoch != before.epoch) forget_position();
+    if (primary_.epoch == 0 && claim().is_own()) claim().release();  // as after a start without `replicaof`
     attempt_ = {};
+}
+
+FollowerClaim& ClusterFollower::claim() {
+    return node_.core().control->follower_claim();
+}
+
+/// Waits until the other nodes refuse writes. drops_data_for() finds the keys that they accepted before.
+void ClusterFollower::take_claim() {
+    if (is_outdated_.load() || claim().is_own()) return;
+    claim().take();
+    const auto deadline = std::chrono::steady_clock::now() + kMaxConfirmationWait;
+    while (!claim().is_confirmed() && !is_outdated_.load() && std::chrono::steady_clock::now() < deadline)
+        alarm_.wait(kConfirmationPoll);
+    // A member that is cut off can't know, and may take writes that need no majority.
+    const ClusterCore& cluster = *node_.core().cluster;
+    const auto topology = cluster.topology();
+    const auto is_in_reach = [&](const RingMember& member) {
+        const Peer* const peer = topology->peer(member.id);
+        return member.id == cluster.self || (peer != nullptr && peer->usable());
+    };
+    may_have_own_writes_ =
+        !claim().is_confirmed() || !std::ranges::all_of(topology->ring->state().members, is_in_reach);
 }
 
 std::string ClusterFollower::notes_path() const {
@@ -91,6 +141,7 @@ std::string ClusterFollower::notes_path() const {
 
 void ClusterFollower::forget_position() {
     history_.clear();
+    may_have_own_writes_ = false;
     if (!posix_disk().exists(notes_path())) return;
     auto removed = posix_disk().remove(notes_path());
     if (removed) removed = posix_disk().sync_directory(node_.config().text("dir"));
@@ -105,6 +156,9 @@ Result<void> ClusterFollower::follow() {
         forget_position();
     else if (!posix_disk().exists(notes_path()))
         return keeps_its_keys();
+    const bool had_claim = claim().is_own();
+    take_claim();
+    may_have_own_writes_ |= *has_keys && !had_claim;  // an earlier release began this replication
     const auto ended = LiveImport(import_options(), *this, is_outdated_).run();
     return ended ? Result<void>() : fail(ended.error());
 }
@@ -122,10 +176,15 @@ Result<bool> ClusterFollower::cluster_has_keys() {
     std::vector<std::string> following;
     for (const ReplyTree& member : members->items) {
         if (member["state"].text != "alive" && member["state"].text != "suspect") continue;
-        const auto info = cluster.call(0, {"TORC.ON", member["id"].text, "INFO", "replication", "keyspace"});
-        if (!info) return fail(info.error());
-        has_keys |= info->text.contains(":keys=");
-        if (info->text.contains("role:slave") && !info->text.contains("master_in_cluster:1"))
+        // Repeating this would wait for ever for a member that has just failed.
+        const auto replies =
+            cluster.ask_once(0, {{"TORC.ON", member["id"].text, "INFO", "replication", "keyspace"}});
+        if (!replies) return fail(replies.error());
+        const std::string& info = replies->front().text;
+        if (replies->front().kind == '-')
+            return fail(ErrorKind::busy, fmt::format("waiting for {}: {}", member["client"].text, info));
+        has_keys |= info.contains(":keys=");
+        if (info.contains("role:slave") && !info.contains("master_in_cluster:1"))
             following.push_back(member["client"].text);
     }
     if (following.size() <= 1) return has_keys;
@@ -169,7 +228,7 @@ Result<bool> ClusterFollower::drops_data_for(const std::string& history) {
         return fail(ErrorKind::exists, "the primary is a node of this cluster: send REPLICAOF NO ONE");
     auto has_keys = cluster_has_keys();
     if (!has_keys) return has_keys;
-    if (*has_keys && history != history_) return keeps_its_keys();
+    if (*has_keys && (history != history_ || may_have_own_writes_)) return keeps_its_keys();
     if (auto cleared = node_.left_out().clear(); !cleared) return fail(cleared.error());
     history_ = history;
     return has_keys;
@@ -180,6 +239,7 @@ void ClusterFollower::leave_out(const LeftOut& items) {
 }
 
 void ClusterFollower::show(const LiveImport::Report& report) {
+    may_have_own_writes_ |= node_.core().cluster->common_bus_version.load() < bus_since::kFollowing;
     attempt_.was_up |= report.stage == Stage::follows;
     if (report.stage == Stage::follows) history_ = report.position.history;
     const uint64_t left_out_before = std::exchange(attempt_.left_out, report.new_losses);
@@ -203,6 +263,7 @@ void ClusterFollower::say(const std::string& message) {
 }
 
 void ClusterFollower::warn(const std::string& trouble) {
+    node_.following().report_error(primary_.number, trouble);
     if (std::exchange(said_, trouble) != trouble || !trouble_) trouble_.emplace(system_clock());
     trouble_->say(fmt::format("Following {}:{}: {}", primary_.host, primary_.port, trouble));
 }

@@ -1,9 +1,9 @@
 // REPLICAOF on a cluster. One node replicates for all, as `torc import --from` does (import/live_import.h),
 // and writes through a connection inside the process.
 //
-// The other nodes accept writes meanwhile, so the cluster may hold the only copy of some data. It is
-// therefore flushed only if this process has imported its keys, and the primary has the same replication id
-// but too short a backlog.
+// It holds the cluster's claim (control/peers/follower_claim.h), so all nodes refuse writes meanwhile. After
+// a restart of Redis the cluster may still hold the only copy of the data. It is therefore flushed only if
+// this process has imported its keys, and the primary has the same replication id but too short a backlog.
 //
 // It runs the thread "torc-follow". The server's threads make all calls.
 #pragma once
@@ -24,6 +24,7 @@
 namespace torc {
 
 class EventLoop;
+class FollowerClaim;
 class Node;
 
 class ClusterFollower final : private LiveImport::Owner {
@@ -44,6 +45,8 @@ class ClusterFollower final : private LiveImport::Owner {
     void run();
     void update_primary();
     Result<void> follow();
+    FollowerClaim& claim();
+    void take_claim();
     Result<bool> cluster_has_keys();
     LiveImport::Options import_options();
     std::string notes_path() const;
@@ -67,6 +70,7 @@ class ClusterFollower final : private LiveImport::Owner {
     // Only the thread uses these while it runs.
     FollowBoard::Primary primary_;
     std::string history_;  // the replication id from which this process imported the cluster's keys
+    bool may_have_own_writes_ = false;  // a member hasn't known of the claim
     struct Attempt {
         bool was_served = false;  // the primary accepted PSYNC
         bool was_up = false;

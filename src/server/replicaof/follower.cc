@@ -130,6 +130,7 @@ void Follower::follow_once() {
     if (stopping_.load()) return;
     if (node_.following().primary().number != primary.number)
         return log_notice("Stopped replicating from {}:{}", primary.host, primary.port);
+    node_.following().report_error(primary.number, why.message);
     const std::string trouble = fmt::format("Following {}:{}: {}", primary.host, primary.port, why.message);
     // A new error is logged at once, and so is each wasted snapshot.
     if (was_up_ || wasted_snapshot_ || std::exchange(said_, trouble) != trouble)

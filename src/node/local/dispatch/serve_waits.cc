@@ -106,8 +106,18 @@ bool is_gone(const WorkerCore& worker, const KeyWait& wait, std::string_view key
     return !is_stored(worker.run.store, worker.run.store.physical_db(wait.db), *at);
 }
 
-/// Returns true, and sets the reply, if the command's user has lost the permission while it waited.
+bool is_read_only_replica(const NodeCore& node) {
+    return node.follow.epoch() != 0 && node.config.live.replica_read_only.load(std::memory_order_relaxed);
+}
+
+/// Returns true, and sets the reply, if the command has lost the permission to run while it waited.
 bool is_refused_now(WorkerCore& worker, KeyWait& wait, Args args) {
+    if ((wait.spec->flags & kWrite) != 0 && is_read_only_replica(worker.node)) {
+        wait.reply =
+            "-UNBLOCKED force unblock from blocking operation, instance state changed (master -> "
+            "replica?)\r\n";
+        return true;
+    }
     if (wait.users_generation == worker.node.users.generation()) return false;
     ClientState waiter;
     waiter.user = wait.user;

@@ -1,5 +1,6 @@
 #include "node/local/psync/follow_board.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace torc {
@@ -40,6 +41,26 @@ void FollowBoard::stop_following() {
     status_ = FollowFacts();
 }
 
+bool FollowBoard::promote(ClientState& client) {
+    const bool was_replica = epoch() != 0;
+    stop_following();
+    std::unique_lock lock(mutex_);
+    const Promotion promotion = promotion_;
+    lock.unlock();
+    return promotion && promotion(client, was_replica);
+}
+
+void FollowBoard::on_promotion(Promotion promotion) {
+    const std::lock_guard guard(mutex_);
+    promotion_ = std::move(promotion);
+}
+
+void FollowBoard::report_error(uint64_t primary_number, std::string error) {
+    // It may quote the primary, and must stay one field of INFO. Clients split a field with "=" into parts.
+    std::ranges::replace_if(error, [](unsigned char c) { return c < ' ' || c > '~' || c == '='; }, ' ');
+    report(primary_number, [&error](FollowFacts& facts) { facts.error = std::move(error); });
+}
+
 FollowFacts FollowBoard::facts() const {
     const std::lock_guard guard(mutex_);
     return status_;
@@ -62,6 +83,7 @@ void FollowBoard::report(uint64_t primary_number, const std::function<void(Follo
     change(status_);
     const bool is_linked = status_.stage == FollowFacts::Stage::connected;
     if (was_linked && !is_linked) status_.down_since_ms = clock_.wall_ms();
+    if (is_linked && !was_linked) status_.error.clear();
     is_linked_ = is_linked;
 }
 

@@ -17,6 +17,7 @@ class FollowBoard final : public Following {
 
     bool follow(const std::string& host, int port) override;
     void stop_following() override;
+    bool promote(ClientState& client) override;
     FollowFacts facts() const override;
 
     /// Counts the times that this node has become a replica, and is 0 while it is none. Commands from an
@@ -34,6 +35,11 @@ class FollowBoard final : public Following {
     Primary primary() const;
     /// Sets the callback for a change of the primary. It runs under locks, and must not wait.
     void on_primary_change(std::function<void()> on_change);
+    /// Sets the cluster's part of promote(), which returns its result. `was_replica` is about this node.
+    using Promotion = std::function<bool(ClientState& client, bool was_replica)>;
+    void on_promotion(Promotion promotion);
+    /// Records why the link is down, unless the primary has changed since this number.
+    void report_error(uint64_t primary_number, std::string error);
     /// Updates the status, unless the primary has changed since this number.
     void report(uint64_t primary_number, const std::function<void(FollowFacts&)>& change);
 
@@ -46,6 +52,7 @@ class FollowBoard final : public Following {
     uint64_t epochs_ = 0;
     FollowFacts status_;
     std::function<void()> on_change_;
+    Promotion promotion_;
     std::atomic<uint64_t> epoch_{0};
     std::atomic<bool> is_linked_{false};
 };
