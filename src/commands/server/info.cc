@@ -321,6 +321,7 @@ void write_source(const InfoSource& from, const FollowFacts& facts, bool is_read
         out.field("master_sync_last_io_seconds_ago", seconds_since(facts.heard_ms));
     }
     if (!is_up) out.field("master_link_down_since_seconds", seconds_since(facts.down_since_ms));
+    if (!is_up && !facts.error.empty()) out.field("master_link_error", facts.error);
     out.field("slave_priority", config.text("replica-priority"));
     out.field("slave_read_only", is_read_only ? 1 : 0);
     out.field("replica_announced", config.text("replica-announced") == "yes" ? 1 : 0);

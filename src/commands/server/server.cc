@@ -126,9 +126,9 @@ void role(Call& call) {
 void replicaof(Call& call) {
     Following& following = call.node.following();
     if (word_is(call.args[1], "no") && word_is(call.args[2], "one")) {
-        following.stop_following();
         call.node.config().note("replicaof", "");
-        return call.reply.ok();
+        if (!following.promote(call.client)) call.reply.ok();
+        return;
     }
     const auto port = parse_integer(call.args[2]);
     if (!port || *port < 0 || *port > 65535) return call.reply.error("ERR Invalid master port");

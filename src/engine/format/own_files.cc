@@ -9,36 +9,18 @@ namespace {
 
 /// The files that are first written as NAME.tmp, by any layer. If a name is missing here, a draft that a
 /// crash has left stays until that file is written again.
-constexpr std::string_view kDraftedNames[] = {"MANIFEST",
-                                              "RECORDS-LOST",
-                                              "UPGRADING",
-                                              "backup-setup",
-                                              "restored-setup",
-                                              "functions",
-                                              "last-backup",
-                                              "rdb-written",
-                                              "source-position",
-                                              "cluster-auto-reaping",
-                                              "cluster-clock",
-                                              "cluster-databases",
-                                              "cluster-functions",
-                                              "cluster-handoffs",
-                                              "cluster-keys",
-                                              "cluster-members",
-                                              "cluster-node",
-                                              "cluster-numbering",
-                                              "cluster-orders",
-                                              "cluster-own-keys",
-                                              "cluster-promises",
-                                              "cluster-reaping",
-                                              "cluster-ring",
-                                              "cluster-source",
-                                              "cluster-users",
-                                              "IMPORTING",
-                                              "REPLACING",
-                                              "import-left-out",
-                                              "cluster-configured-users",
-                                              "search-indexes"};
+constexpr std::string_view kDraftedNames[] = {
+    "MANIFEST",          "RECORDS-LOST",         "UPGRADING",
+    "functions",         "last-backup",          "rdb-written",
+    "source-position",   "cluster-auto-reaping", "cluster-clock",
+    "cluster-databases", "cluster-functions",    "cluster-handoffs",
+    "cluster-keys",      "cluster-members",      "cluster-node",
+    "cluster-numbering", "cluster-orders",       "cluster-own-keys",
+    "cluster-promises",  "cluster-reaping",      "cluster-ring",
+    "cluster-source",    "cluster-users",        "IMPORTING",
+    "REPLACING",         "import-left-out",      "cluster-configured-users",
+    "search-indexes",    "cluster-follower",     "backup-setup",
+    "restored-setup"};
 
 bool has_id_between(std::string_view name, std::string_view prefix, std::string_view suffix) {
     if (!name.starts_with(prefix)) return false;

@@ -15,6 +15,7 @@
 #include "commands/scripts.h"
 #include "commands/server/built_in_modules.h"
 #include "commands/transactions.h"
+#include "control/control_plane.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/cluster_core.h"
@@ -165,13 +166,36 @@ bool ends_writing_transaction(const GateInput& in) {
            });
 }
 
-/// A node that follows another one has its data, and no other.
-bool may_write_here(const GateInput& in, std::string& why) {
-    if (__builtin_expect(in.node.follow.epoch() == 0, 1) || in.client.user == kPeerUser) return true;
+bool cluster_is_replica(const GateInput& in) {
+    return in.worker.coordinator != nullptr && in.node.control->follower_claim().holder() != 0;
+}
+
+bool replica_allows(const GateInput& in, std::string& why) {
     if (!in.node.config.live.replica_read_only.load(std::memory_order_relaxed)) return true;
     if (!has(in, kWrite) && !ends_writing_transaction(in)) return true;
     why = "READONLY You can't write against a read only replica.";
     return false;
+}
+
+/// A node that has just resumed may forward its clients' writes before it has heard of the claim. And a
+/// blocking command may have waited since before the claim; a primary sends none.
+bool is_forwarded_for_client(const GateInput& in) {
+    if (!cluster_is_replica(in) || has(in, kInternal)) return false;
+    if (may_wait_for_elements(in.spec)) return true;
+    const ForwardSource& source = in.node.clients.core_of(in.client).cluster.request.source;
+    return source.origin != 0 && source.origin != in.node.control->follower_claim().holder() &&
+           (source.op & ForwardSource::kRelayBit) == 0;
+}
+
+/// A server or cluster that follows a primary has its data, and no other.
+bool may_write_here(const GateInput& in, std::string& why) {
+    if (__builtin_expect(in.node.follow.epoch() == 0 && !cluster_is_replica(in), 1)) return true;
+    return (in.client.user == kPeerUser && !is_forwarded_for_client(in)) || replica_allows(in, why);
+}
+
+/// The client's node can't tell whether a script will write, so the node that runs it judges for any client.
+bool script_may_write_here(const GateInput& in, std::string& why) {
+    return cluster_is_replica(in) && !comes_from_source(in) ? replica_allows(in, why) : may_write_here(in, why);
 }
 
 /// Not checked again inside a transaction, which would then be applied in part.
@@ -415,7 +439,7 @@ bool may_run_inside(const GateInput& in, std::string& why) {
         why = kOutOfMemory;
         return false;
     }
-    return pass_all<fits_cluster, may_write_here, fits_entry_limit>(in, why);
+    return pass_all<fits_cluster, script_may_write_here, fits_entry_limit>(in, why);
 }
 
 bool logs_take_inner_command(const GateInput& in, bool counts_as_adding, std::string& why) {
