@@ -15,6 +15,7 @@
 #include "engine/index/reclaimer.h"
 #include "engine/table/table_format.h"
 #include "engine/table/table_frame.h"
+#include "import/whole_source.h"
 #include "rdb/compressed_rdb.h"
 #include "rdb/payload_codec.h"
 #include "rdb/rdb_reader.h"
@@ -68,6 +69,22 @@ Result<std::vector<SampleKey>> draw_keys(CommandPipe& pipe, std::unordered_set<s
         keys.push_back({std::string(questions[i][1]), expires, std::move(payload.text)});
     }
     return keys;
+}
+
+/// Under `cluster-keyspace-scope node`, a Torc node counts and draws only the keys of its own slots.
+Result<void> check_lists_all_keys(CommandPipe& pipe) {
+    const auto scope = pipe.call({"CONFIG", "GET", "cluster-keyspace-scope"});
+    if (!scope || (*scope)["cluster-keyspace-scope"].text != "node") return {};
+    const auto id = pipe.call({"CLUSTER", "MYID"}), ranges = pipe.call({"CLUSTER", "SLOTS"});
+    const auto is_of_another = [&id](const ReplyTree& range) {
+        return range.items.size() > 2 && range.items[2].items.size() > 2 &&
+               range.items[2].items[2].text != id->text;
+    };
+    if (!id || !ranges || std::ranges::none_of(ranges->items, is_of_another)) return {};
+    return fail(
+        ErrorKind::refused,
+        "the source has `cluster-keyspace-scope node`, and so shows only a part of its cluster's keys: "
+        "measure a file from `torc export` instead");
 }
 
 Result<DataSample> sample_database(CommandPipe& pipe) {
@@ -246,6 +263,8 @@ Result<DataSample> sample_file(const std::string& path, bool& has_indexes) {
 }
 
 Result<std::vector<DataSample>> sample_server(CommandPipe& pipe) {
+    if (const auto checked = check_whole_source(pipe); !checked) return fail(checked.error());
+    if (const auto checked = check_lists_all_keys(pipe); !checked) return fail(checked.error());
     const auto keyspace = pipe.call({"INFO", "keyspace"});
     if (!keyspace) return fail(keyspace.error());
     std::vector<DataSample> samples;

@@ -16,6 +16,7 @@
 #include "export/directory_export.h"
 #include "import/cluster_export.h"
 #include "import/replica_protocol.h"
+#include "import/whole_source.h"
 #include "rdb/mapped_file.h"
 #include "rdb/portable_payload.h"
 #include "rdb/rdb_draft.h"
@@ -166,6 +167,7 @@ Result<void> download_rdb(const Source& from, RdbDraft& to, const std::function<
                           const std::function<void(double)>& loading) {
     auto pipe = connect_as(from.user, from.address);
     if (!pipe) return fail(pipe.error());
+    if (auto checked = check_whole_source(*pipe); !checked) return checked;
     if (auto requested = request_file(*pipe); !requested) return requested;
     const auto length = read_length(pipe->socket(), preparing);
     if (!length) return fail(length.error());

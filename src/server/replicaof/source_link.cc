@@ -15,6 +15,7 @@
 #include "import/client_form.h"
 #include "import/dropped_slots.h"
 #include "import/redis_import.h"
+#include "import/whole_source.h"
 #include "node/local/core/left_out_file.h"
 #include "node/node.h"
 #include "rdb/mapped_file.h"
@@ -80,11 +81,15 @@ Result<void> SourceLink::connect() {
                                       {place_.tls, timeout, &place_.alarm});
     if (!is_wanted()) return {};
     if (!made) return fail(made.error());
+    place_.node.following().report(primary_.number,
+                                   [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::handshake; });
+    made->set_timeout(timeout);
+    made = check_whole_primary(std::move(*made), introduction().login);
+    if (!is_wanted()) return {};
+    if (!made) return fail(made.error());
     made->set_timeout(kPrimaryWriteTimeout);
     source_.emplace(std::move(*made));
     heard_ms_ = acknowledged_ms_ = now_ms();
-    place_.node.following().report(primary_.number,
-                                   [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::handshake; });
     return {};
 }
 

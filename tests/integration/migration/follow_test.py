@@ -35,6 +35,8 @@ class Follow(FollowCase):
         def cut():
             time.sleep(random.uniform(0.05, 0.8))
             proxy.cut()
+            if proxy.cuts <= 3:  # on a busy machine the replica reconnects slowly
+                cut()
         source.flushall()
         writers = self.write(source, 6, cut)
         compared = self.expect_equal(source, target)
