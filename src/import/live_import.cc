@@ -10,6 +10,7 @@
 #include "base/text/ascii.h"
 #include "base/time.h"
 #include "import/redis_import.h"
+#include "import/whole_source.h"
 #include "rdb/mapped_file.h"
 
 namespace torc {
@@ -108,7 +109,7 @@ Result<void> LiveImport::read_notes() {
         return fail(ErrorKind::exists,
                     fmt::format("{} records an import from {} to {}: resume that import, or remove the file",
                                 options_.notes, from, to));
-    if (stage != "following") return {};
+    if (stage != "following" || options_.is_target_empty) return {};
     int64_t unsure_until = 0;
     words >> position_.history >> position_.offset >> position_.db >> unsure_until;
     if (!words) return fail(ErrorKind::corrupt, options_.notes + " is damaged: remove it and start again");
@@ -140,6 +141,10 @@ Result<void> LiveImport::follow() {
     protocol_.reset();
     auto made = options_.from.connect(options_.from.name);
     if (!made) return fail(ErrorKind::io, made.error().message);
+    made->set_timeout(options_.from.timeout);
+    made->wait_while([this](ServerSocket::Time) { return !stop_.load(); });
+    made = check_whole_primary(std::move(*made), options_.from.login());
+    if (!made) return stop_.load() ? Result<void>() : fail(made.error());
     stream_.emplace(std::move(*made));
     protocol_.emplace(
         ReplicaProtocol::Introduction{options_.from.login(), options_.own_port, options_.own_host},
@@ -213,14 +218,17 @@ Result<void> LiveImport::take_step(ReplicaProtocol::Step step) {
 
 Result<void> LiveImport::begin_stream() {
     stage_ = Stage::follows;
-    db_ = protocol_->position().db;
+    taken_ = protocol_->position();
+    db_ = taken_.db;
     acknowledged_ms_ = 0;  // the source may wait for an acknowledgement
     return flush();
 }
 
 Result<void> LiveImport::take_command() {
     StreamImport::Command command;
-    for (const std::string_view word : protocol_->words()) command.words.emplace_back(word);
+    std::vector<std::string_view> words = protocol_->words();
+    replace_libraries(words);
+    command.words.assign(words.begin(), words.end());
     const auto is = [this](std::string_view name) { return word_is(protocol_->words()[0], name); };
     if (is("select") && command.words.size() == 2) {
         db_ = static_cast<unsigned>(std::atoi(command.words[1].c_str()));
@@ -235,11 +243,34 @@ Result<void> LiveImport::take_command() {
     // All commands of a transaction take effect at its last offset.
     const int64_t end = protocol_->position().offset;
     if (auto noted = note_ahead_of(end); !noted) return noted;
+    int64_t sent_until = taken_.offset;
     for (StreamImport::Command& each : std::exchange(transaction_, {})) {
         each.end = end;
-        if (auto taken = import_.take(std::move(each)); !taken) return taken;
+        const auto is_sent = judge_flush(each, std::exchange(sent_until, end));
+        if (!is_sent) return fail(is_sent.error());
+        if (auto taken = *is_sent ? import_.take(std::move(each)) : Result<void>(); !taken) return taken;
     }
+    taken_ = protocol_->position();
     return {};
+}
+
+/// Returns false if the command must be skipped. The target has no data beyond the offset `sent_until`.
+Result<bool> LiveImport::judge_flush(StreamImport::Command& command, int64_t sent_until) {
+    std::vector<std::string_view> words(command.words.begin(), command.words.end());
+    const auto flush = flush_in(words, command.db);
+    if (!flush) return true;
+    if (auto flushed = import_.flush(); !flushed) return fail(flushed.error());
+    const auto is_applied = owner_.applies_flush(*flush);
+    if (!is_applied) {
+        // The next run must not copy the keys of earlier commands again, since the source has lost them.
+        position_ = taken_;
+        noted_until_ = std::max(sent_until, import_.ahead_until());
+        return fail(ErrorKind::refused, is_applied.error().message);
+    }
+    if (*is_applied) return true;
+    if (!remove_flush(words)) return false;
+    command.words = std::vector<std::string>(words.begin(), words.end());
+    return true;
 }
 
 void LiveImport::leave_out(const LeftOutItem& item) {

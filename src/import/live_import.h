@@ -20,6 +20,7 @@
 
 #include "base/io/disk.h"
 #include "client/cluster_connection.h"
+#include "import/flush.h"
 #include "import/left_out.h"
 #include "import/replica_protocol.h"
 #include "import/stream_import.h"
@@ -37,6 +38,7 @@ class LiveImport {
         int own_port = 0;
         std::string own_host = {};
         const Clock* clock = &system_clock();  // the target expires keys by its time
+        bool is_target_empty = false;          // it lacks whatever the progress file says that it has
     };
     enum class Stage : uint8_t { disconnected, receives, loads, follows };
     /// Counts the keys, commands and other items that the target lacks.
@@ -62,6 +64,9 @@ class LiveImport {
         /// A complete snapshot with this replication id has arrived. Returns true if the target must be
         /// flushed, and false if it is empty. An error ends the run and leaves the target unchanged.
         virtual Result<bool> drops_data_for(const std::string& history) = 0;
+        /// The source has flushed, and the target has all earlier commands. Returns true if it must flush
+        /// too. An error ends the run before that command.
+        virtual Result<bool> applies_flush(const Flush& flush) = 0;
         /// Receives the items that the target doesn't get. Of the stream's, it receives only the first
         /// LeftOut::kMaxNamed.
         virtual void leave_out(const LeftOut& items) = 0;
@@ -98,6 +103,7 @@ class LiveImport {
     void send_keepalive();
     Result<void> begin_stream();
     Result<void> take_command();
+    Result<bool> judge_flush(StreamImport::Command& command, int64_t sent_until);
     void leave_out(const LeftOutItem& item);
     void count_losses(uint64_t count, bool are_unsupported);
     Result<void> flush();
@@ -114,6 +120,7 @@ class LiveImport {
     std::optional<ServerSocket> stream_;
     std::optional<ReplicaProtocol> protocol_;
     SourcePosition position_;  // the target has the stream up to here
+    SourcePosition taken_;     // and the import has been given it up to here
     unsigned db_ = 0;          // the database that the stream has selected
     int64_t noted_until_ = 0;  // a later command is sent only after the progress file allows for it
     Stage stage_ = Stage::disconnected;

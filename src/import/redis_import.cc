@@ -56,6 +56,17 @@ Result<void> for_each_logged_command(const std::vector<std::string>& paths, cons
     return {};
 }
 
+/// Also passes the database in which each command runs.
+void for_each_command_in_database(const std::vector<std::string>& paths, const auto& visit) {
+    unsigned db = 0;
+    (void)for_each_logged_command(paths, [&](const auto& words, uint64_t position) {
+        if (word_is(words[0], "select") && words.size() == 2)
+            db = parse_digits<unsigned>(words[1]).value_or(0);
+        visit(words, db, position);
+        return Result<void>();
+    });
+}
+
 }  // namespace
 
 bool is_bare_snapshot(const std::string& path) {
@@ -78,6 +89,7 @@ Result<ImportReport> RedisImport::run(const std::vector<std::string>& files) {
         all_bytes_ += file->bytes().size();
     }
     Result<void> read = target_ == Target::shared ? find_dropped_slots(files) : Result<void>();
+    if (read && describe_keys_) read = find_flushes(files);
     for (const std::string& file : files)
         if (read && !report_.stopped) read = read_file(file, &file == &files.back());
     if (auto deleted = delete_dropped_keys(); read) read = std::move(deleted);
@@ -128,6 +140,7 @@ Result<void> RedisImport::select(int64_t db) {
 Result<void> RedisImport::take_key(RdbReader::Entry& entry) {
     ++report_.keys;
     const bool is_new = is_to_be_sent();
+    if (flushes_.is_database_flushed_later(entry.db, report_.commands)) return {};
     if (dropped_ && !dropped_->filter(entry.key, report_.commands)) return {};
     if (deferred_) {
         deferred_->note_value(entry.key, entry.type);
@@ -170,7 +183,7 @@ Result<bool> RedisImport::change_index(const std::vector<std::string_view>& word
 /// The server keeps an index or alias that it has, because each node of a Redis Cluster saves them all.
 Result<void> RedisImport::take_index(const SavedIndex& index) {
     ++report_.indexes;
-    if (!is_to_be_sent()) return {};
+    if (!is_to_be_sent() || flushes_.is_database_flushed_later(0, report_.commands)) return {};
     if (auto chosen = select(0); !chosen) return chosen;
     const auto is_created = change_index(index.creation());
     if (!is_created) return fail(is_created.error());
@@ -206,7 +219,8 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
                 note_skipped(*reader);
                 return begin_of_commands(path, bytes, *reader);
             case RdbReader::Entry::Kind::function:
-                if (is_to_be_sent()) sent = to_.send({"FUNCTION", "LOAD", "REPLACE", entry->function});
+                if (is_to_be_sent() && !flushes_.are_functions_flushed_later(report_.commands))
+                    sent = to_.send({"FUNCTION", "LOAD", "REPLACE", entry->function});
                 ++report_.functions;
                 break;
             case RdbReader::Entry::Kind::index:
@@ -292,6 +306,27 @@ Result<void> RedisImport::find_dropped_slots(const std::vector<std::string>& pat
     return for_each_logged_command(paths, std::bind_front(&DroppedSlots::find_link, &*dropped_));
 }
 
+Result<void> RedisImport::find_flushes(const std::vector<std::string>& paths) {
+    for_each_command_in_database(paths, std::bind_front(&LoggedFlushes::find_flush, &flushes_));
+    if (!flushes_.has_flushes()) return {};
+    std::string link;
+    for_each_command_in_database(paths, [&](const auto& words, unsigned db, uint64_t position) {
+        if (link.empty() && flushes_.links_flushed_data(words, db, position)) link = words[0];
+    });
+    if (link.empty()) return {};
+    flushes_ = {};
+    // A resumed import would find its own keys. It has passed this check at its start.
+    const auto keys = done_before_ == 0 ? describe_keys_() : "";
+    if (!keys) return fail(keys.error());
+    if (keys->empty()) return {};
+    return fail(
+        ErrorKind::exists,
+        fmt::format("the target has {}, which a logged FLUSHDB may delete. It can't be skipped, because "
+                    "an earlier {} links its database to another. Run BGREWRITEAOF on Redis, or import a "
+                    "dump.rdb",
+                    *keys, link));
+}
+
 Result<void> RedisImport::delete_dropped_keys() {
     if (!dropped_ || !dropped_->has_keys_to_delete()) return {};
     if (auto deleted = dropped_->delete_keys(); !deleted) return deleted;
@@ -302,8 +337,15 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
     ++report_.commands;
     if (dropped_ && drops_slots(words)) return is_to_be_sent() ? dropped_->drop(words) : Result<void>();
     if (auto deleted = delete_dropped_keys(); !deleted) return deleted;
-    if (word_is(words[0], "select") && words.size() == 2) return select(parse_integer(words[1]).value_or(-1));
+    if (word_is(words[0], "select") && words.size() == 2) {
+        logged_db_ = parse_digits<unsigned>(words[1]).value_or(0);
+        return select(parse_integer(words[1]).value_or(-1));
+    }
     scripts_.expand(words);
+    if (!flushes_.filter(words, logged_db_, report_.commands)) {
+        (void)is_to_be_sent();
+        return {};
+    }
     const LoggedCommand form = to_client_form(words, source_version_);
     if (form == LoggedCommand::lacking_type)
         report_.left_out.add(LeftOutItem::unsupported_command(words[0], words[1]));

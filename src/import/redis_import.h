@@ -12,6 +12,7 @@
 #include "client/command_pipe.h"
 #include "import/deferred_expiry.h"
 #include "import/dropped_slots.h"
+#include "import/flush.h"
 #include "import/left_out.h"
 #include "import/logged_commands.h"
 #include "rdb/rdb_reader.h"
@@ -49,6 +50,11 @@ class RedisImport {
         dropped_.emplace(slot_of, to_);
         target_ = target;
     }
+    /// For a target that has data of its own: the import leaves out what a logged flush deletes, and sends no
+    /// flush. Where it can't, it needs an empty target. `describe_keys` then works as data_lost_by().
+    void spare_target(std::function<Result<std::string>()> describe_keys) {
+        describe_keys_ = std::move(describe_keys);
+    }
     /// The function is asked at each step. run() still waits for the replies to all that it has sent.
     void stop_when(std::function<bool()> told) { told_to_stop_ = std::move(told); }
     /// Use this for append-only files, if the server expires keys meanwhile. If the run is stopped, `undo`
@@ -68,6 +74,7 @@ class RedisImport {
     size_t begin_of_commands(const std::string& path, std::string_view bytes, const RdbReader& at_end);
     Result<void> take_command(std::vector<std::string_view>& words);
     Result<void> find_dropped_slots(const std::vector<std::string>& paths);
+    Result<void> find_flushes(const std::vector<std::string>& paths);
     Result<void> delete_dropped_keys();
     Result<void> send_command(const std::vector<std::string_view>& words);
     Result<void> read_commands(const std::string& path, std::string_view bytes, size_t begin, bool is_last);
@@ -99,7 +106,10 @@ class RedisImport {
     DeferredExpiry::Undo undo_;
     std::optional<DroppedSlots> dropped_;
     Target target_ = Target::exclusive;
+    std::function<Result<std::string>()> describe_keys_;
+    LoggedFlushes flushes_;  // those that are not sent
     int64_t db_ = 0;
+    unsigned logged_db_ = 0;  // in which the next logged command runs
     LoggedScripts scripts_;
     ImportReport report_;
     uint64_t all_bytes_ = 0, bytes_before_ = 0;  // the sizes of all files, and of the finished ones

@@ -1,5 +1,8 @@
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 
+#include <cerrno>
 #include <charconv>
 #include <cstdint>
 #include <cstdlib>
@@ -9,12 +12,14 @@
 #include <vector>
 
 #include "base/io/disk.h"
+#include "base/io/owned_fd.h"
 #include "base/result.h"
 #include "client/command_pipe.h"
 #include "cluster/wire/slots.h"
 #include "import/append_only_manifest.h"
 #include "import/live_import.h"
 #include "import/redis_import.h"
+#include "import/target_contents.h"
 #include "resp/command_text.h"
 #include "resp/reply_tree.h"
 #include "tools/command.h"
@@ -171,6 +176,18 @@ void print_lines(const LeftOut& items) {
     for (const std::string& line : items.lines()) fmt::print("{}\n", line);
 }
 
+std::string password_in(const char* variable) {
+    const char* const password = std::getenv(variable);
+    return password == nullptr ? "" : password;
+}
+
+Result<std::string> describe_keys(const std::string& user, const ServerAddress& address) {
+    ServerAccess access = access_to(address, {user, password_in("REDISCLI_AUTH")}, ServerSocket::kNoTimeout);
+    access.is_tool = true;
+    ClusterConnection target(std::move(access));
+    return data_lost_by({}, target);
+}
+
 Result<int> import_file(const ImportOptions& options) {
     const auto address = options.server.address(options.to);
     if (!address) return fail(address.error());
@@ -191,6 +208,7 @@ Result<int> import_file(const ImportOptions& options) {
         RedisImport import(pipe, [&bar](double part) { bar.show(part); });
         import.go_on_after(earlier.steps);
         import.drop_slots_by(key_slot, RedisImport::Target::shared);
+        import.spare_target([&] { return describe_keys(options.user, *address); });
         if (auto taken = notes.take_up(pipe); !taken) return fail(taken.error());
         if (!is_bare_snapshot(options.path))
             import.defer_expiry([&notes](auto words) { return notes.keep(words); });
@@ -222,9 +240,46 @@ Result<int> import_file(const ImportOptions& options) {
 constexpr const char* kPositionFile = "torc-import.position";
 constexpr std::chrono::seconds kSourceTimeout{60};  // as repl-timeout's default
 
+/// Shows the progress, and lets nothing but --replace empty the target. Clients may have written to it, even
+/// to keys that the import has created, and after a cutover it holds the only copy of the data.
 class Terminal final : public LiveImport::Owner {
   public:
-    Result<bool> drops_data_for(const std::string&) override { return true; }
+    Terminal(const ImportOptions& options, const ServerAccess& target)
+        : options_(options), target_(LiveImport::with_retries(target, *this, is_stopped)) {}
+
+    /// Works as data_lost_by().
+    Result<std::string> target_data(const Flush& flush = {}) {
+        const auto connected = has_connected_ ? Result<void>() : target_.connect();
+        if (!connected) return fail(connected.error());
+        has_connected_ = true;  // from now on the import waits for a target that is down
+        auto data = data_lost_by(flush, target_);
+        target_.disconnect();
+        return data;
+    }
+
+    Result<bool> drops_data_for(const std::string&) override {
+        if (options_.replaces) return true;
+        const auto data = target_data();
+        if (!data || data->empty()) return data.transform([](const std::string&) { return false; });
+        return fail(ErrorKind::exists,
+                    fmt::format("all keys of {} must be copied anew, but {} has {}: --replace drops them",
+                                options_.from, options_.to, *data));
+    }
+    Result<bool> applies_flush(const Flush& flush) override {
+        if (options_.replaces) return true;
+        const auto data = target_data(flush);
+        if (!data || data->empty()) return data.transform([](const std::string&) { return false; });
+        if (flush.of == Flush::Of::functions) {
+            warn(fmt::format("{} has flushed its functions, and {} keeps its own", options_.from,
+                             options_.to));
+            return false;
+        }
+        const std::string command =
+            flush.of == Flush::Of::database ? fmt::format("FLUSHDB in database {}", flush.db) : "FLUSHALL";
+        return fail(ErrorKind::exists,
+                    fmt::format("stopped because {} ran {}, and {} has {}: --replace drops them and goes on",
+                                options_.from, command, options_.to, *data));
+    }
     void leave_out(const LeftOut& items) override {
         for (const std::string& line : items.lines()) warn(line);
     }
@@ -243,32 +298,30 @@ class Terminal final : public LiveImport::Owner {
         std::fflush(to);
     }
 
+    const ImportOptions& options_;
+    ClusterConnection target_;
+    bool has_connected_ = false;
     std::optional<ProgressBar> bar_;
 };
 
-/// Replaying the source's commands gives the same data only in an empty target.
-Result<void> check_empty(const ServerAccess& access, Terminal& terminal) {
-    ClusterConnection target(LiveImport::with_retries(access, terminal, is_stopped));
-    if (auto connected = target.connect(); !connected) return connected;
-    const auto size = target.call(0, {"DBSIZE"});
-    if (!size) return fail(size.error());
-    if (size->number() != 0)
-        return fail(ErrorKind::exists,
-                    fmt::format("{} has {} keys: --replace drops them", access.name, size->text));
-    // A cluster node's INFO counts only the keys that it stores. SELECT fails after the last database.
-    for (unsigned db = 1; const auto other = target.ask(db, {"DBSIZE"}); ++db)
-        if (reply_tree(*other).number() != 0)
-            return fail(ErrorKind::exists,
-                        fmt::format("{} has keys in database {}: --replace drops them", access.name, db));
-    const auto databases = target.ask(0, {"INFO", "keyspace"});
-    if (!databases) return fail(databases.error());
-    if (!databases->contains("keys=")) return {};
-    return fail(ErrorKind::exists, access.name + " has keys (INFO keyspace): --replace drops them");
+/// Two imports in one directory would load each other's snapshot. The lock lasts as long as the descriptor.
+Result<OwnedFd> lock_working_directory() {
+    OwnedFd directory(::open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (::flock(directory.get(), LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) return directory;
+    return fail(ErrorKind::busy, "another import is running in this working directory: give each its own");
 }
 
-std::string password_in(const char* variable) {
-    const char* const password = std::getenv(variable);
-    return password == nullptr ? "" : password;
+/// Replaying the source's commands gives the same data only in a target that begins empty.
+Result<LiveImport::Report> run_live(const ImportOptions& options, LiveImport::Options live) {
+    const auto lock = lock_working_directory();
+    if (!lock) return fail(lock.error());
+    Terminal terminal(options, live.to);
+    const auto data = terminal.target_data();
+    if (!data) return fail(data.error());
+    if (!data->empty() && !options.replaces && !posix_disk().exists(kPositionFile))
+        return fail(ErrorKind::exists, fmt::format("{} has {}: --replace drops them", options.to, *data));
+    live.is_target_empty = data->empty();
+    return LiveImport(std::move(live), terminal, is_stopped).run();
 }
 
 Result<int> import_server(const ImportOptions& options) {
@@ -285,10 +338,7 @@ Result<int> import_server(const ImportOptions& options) {
         .noted_from = options.from,
         .noted_to = options.to};
     live.to.is_tool = true;
-    Terminal terminal;
-    const bool may_have_keys = options.replaces || posix_disk().exists(kPositionFile);
-    const Result<void> checked = may_have_keys ? Result<void>() : check_empty(live.to, terminal);
-    const auto report = checked ? LiveImport(live, terminal, is_stopped).run() : fail(checked.error());
+    const auto report = run_live(options, std::move(live));
     if (!report) {
         Error error = report.error();
         if (error.message.contains("NOAUTH") || error.message.contains("WRONGPASS"))

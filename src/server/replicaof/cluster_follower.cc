@@ -234,6 +234,10 @@ Result<bool> ClusterFollower::drops_data_for(const std::string& history) {
     return has_keys;
 }
 
+Result<bool> ClusterFollower::applies_flush(const Flush&) {
+    return true;
+}
+
 void ClusterFollower::leave_out(const LeftOut& items) {
     (void)record_left_out(node_, items);
 }

@@ -53,6 +53,7 @@ class ClusterFollower final : private LiveImport::Owner {
     void forget_position();
 
     Result<bool> drops_data_for(const std::string& history) override;
+    Result<bool> applies_flush(const Flush& flush) override;
     void leave_out(const LeftOut& items) override;
     void show(const LiveImport::Report& report) override;
     void say(const std::string& message) override;
