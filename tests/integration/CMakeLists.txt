@@ -244,6 +244,9 @@ torc_test(FULL NAME process.cluster_large_values LABELS process TIMEOUT 1200 COM
 torc_test(FULL NAME process.large_values_upgrade LABELS process TIMEOUT 300 COMMAND /usr/bin/env
   TORC_OLD_SERVER=${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${large_values_test} Upgrade)
 torc_test(FULL NAME process.live_import LABELS process TIMEOUT 300 COMMAND ${python} ${here}/migration/live_import_test.py ${server} ${tool})
+torc_test(NAME process.cutover LABELS process TIMEOUT 300 COMMAND ${python} ${here}/migration/cutover_test.py ${server} ${tool} LiveImport LoggedFlushes RedisCluster ServerAsReplica ClusterAsReplica.test_all_nodes_refuse_writes_until_the_promotion)
+torc_test(FULL NAME process.cutover_clusters LABELS process TIMEOUT 600 COMMAND ${python} ${here}/migration/cutover_test.py ${server} ${tool} ClusterAsReplica)
+torc_test(FULL NAME process.field_expiry LABELS process TIMEOUT 300 COMMAND ${python} ${here}/migration/field_expiry_test.py ${server})
 torc_test(NAME process.min_replicas LABELS process TIMEOUT 240 COMMAND ${python} ${here}/migration/min_replicas_test.py ${server})
 
 # ---- backup: torc backup and torc restore
