@@ -17,8 +17,9 @@
 namespace torc {
 namespace {
 
-/// Bus links find a dead peer by gossip; the kernel's probes only free what a vanished one left behind.
-constexpr int kKeepaliveSeconds = 30;
+/// In a partition, only the end with data to send gives a link up. The other end must learn that soon: until it
+/// dials again, its peer gets no answer from that thread, and so can't catch up (node/peers/source_probe.h).
+constexpr int kKeepaliveSeconds = 2;
 constexpr int kPatienceSeconds = 5;
 
 constexpr std::string_view kNoAnswer = "the handshake: no answer in time";

@@ -10,6 +10,7 @@ import time
 from default_case import (NOT_APPLIED, PATIENCE, DefaultCase, ask_at_once, ask_until_served, is_error, main, report,
                           run_all)
 from harness.client import ErrorReply, scan
+from harness.wait import wait_for
 
 KEYS_EACH = 15
 KEY = object()  # stands for the key in a command
@@ -144,6 +145,25 @@ class LoneCoordinator(LoneNode):
     def setUp(self):
         super().setUp()
         self.cluster.switch_to(self.lone)
+
+
+class ReturningNode(DefaultCase):
+    def test_links_that_it_gave_up_alone_do_not_delay_it(self):
+        """The others have nothing to send on their second thread's link, so they don't notice that it is gone."""
+        self.cluster.options += ["--io-threads", "2"]
+        lone, *others = self.form_apart(3)
+        for node in others:
+            node.call("TORC.REPAIR", timeout=60)  # the last use of these links
+        self.cut(lone)
+        lone.freeze()  # it then closes all its links
+        time.sleep(1.2)
+        lone.thaw()
+        time.sleep(6)  # until TCP has given up telling the others
+        self.network.heal()
+        wait_for("the others see it again",
+                 lambda: all(member["state"] == b"alive" for node in others for member in node.members()))
+        time.sleep(1)
+        self.cluster.wait_settled(seconds=12)
 
 
 if __name__ == "__main__":
