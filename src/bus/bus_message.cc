@@ -602,7 +602,9 @@ std::string_view probable_key(const BusFrameReader::Message& message) {
 
 void append_change(std::string& changes, std::string_view key, std::string_view cell) {
     const size_t at = append_key_and_cell(changes, key, cell);
-    if (!cell.empty()) changes[at] = static_cast<char>(static_cast<uint8_t>(cell[0]) & ~kCellOwn);
+    // In a delta this bit is kDeltaInSplit, without which a replica would compute another cell.
+    if (has_own_flag(cell) && !is_delta(cell))
+        changes[at] = static_cast<char>(static_cast<uint8_t>(cell[0]) & ~kCellOwn);
 }
 
 bool has_deltas(std::string_view changes) {

@@ -8,6 +8,7 @@
 #include "base/bytes/coding.h"
 #include "base/random/rng.h"
 #include "repl/cell/cell.h"
+#include "repl/cell/cell_delta.h"
 
 namespace torc {
 namespace {
@@ -570,6 +571,14 @@ TEST(BusMessage, RandomBytesAndFlippedBitsNeverBreakIt) {
         flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ 1 << (bit % 8));
         (void)walk(flipped);
     }
+}
+
+TEST(BusChanges, ADeltaKeepsItsFlags) {
+    std::string delta, changes;
+    write_delta(delta, {.dot = {1, 2, 3}, .changes = "x", .is_in_split = true, .uses_new_forms = true});
+    append_change(changes, "key", delta);
+    std::string_view rest = changes;
+    EXPECT_EQ(next_change(rest)->cell, delta);
 }
 
 }  // namespace
