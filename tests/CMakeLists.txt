@@ -47,6 +47,8 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     OtherModes/LargeFrames.* Common/LongTransfers.*
+    OtherModes/LargeResults* Common/LargeResults.*/Linearizable* Common/LargeResults.*ManyClients* Common/LargeQuorumResults.*
+    LargeCollections.NoStandIn*
     OtherModes/CachingClients.* */CachingClientsInASwitch.APipeline* SubscribersOfTwoPorts.*
     Modes/FactorChanges.* Modes/DatabaseSwaps.* OtherModes/TwoEmptyNodes.* AutoSwitch.AWatchHolds* Stories.AReplacedNode*
     LargeCollections.AStandIn* LargeCollections.NoWriteIs* LargeCollections.ASmallCopy* LargeCollections.PagesAreCopied*

@@ -108,6 +108,7 @@ void Coordinator::end_turn() {
     (void)uncommitted_events_.release();
     sync_.end_turn();
     peers_.steps.end_turn();
+    peers_.repairs.end_turn();
     evictor_.run();
     server_.sessions().wake_paced();
     if (std::exchange(has_new_acks_, false)) worker_.end_replica_waits();
@@ -143,6 +144,10 @@ void Coordinator::send_frames() {
 void Coordinator::on_timer() {
     peers_.clock.advance();
     peers_.links.watch_transfers(peers_.clock.now_ms());
+    peers_.windows.on_timer();
+    peers_.repairs.on_timer();
+    if (peers_.paused.count(PauseReason::overload) != 0 && peers_.windows.is_any_moving())
+        peers_.cluster.loops.note_waiting_forwards();
     peers_.hedging.on_tick(peers_.clock.now_ms());
     if (worker_.index == 0) {
         peers_.metadata.on_timer();

@@ -37,7 +37,7 @@ Router::Router(PeerLayer& peers, const CommandRules& rules, LeaderlessRouters& l
       search_(search),
       admission_(peers, rules, [&levels](ShardId shard) { return levels.path_of(shard); }) {}
 
-Routed Router::route(const RouteInput& in) {
+Routed Router::find_route(const RouteInput& in) {
     const CommandSpec& spec = in.spec();
     const RingTable& ring = peers_.plans.ring();
     if (__builtin_expect(ring.state().next_swap.has_value(), 0))

@@ -20,9 +20,15 @@ class Router {
     Router(PeerLayer& peers, const CommandRules& rules, LeaderlessRouters& leaderless, LevelRouter& levels,
            CrossShardRouter& cross_shard, SearchRouter& search);
 
-    Routed route(const RouteInput& in);
+    Routed route(const RouteInput& in) {
+        const Routed routed = find_route(in);
+        return __builtin_expect(peers_.windows.may_be_full(), 0) && routed == Routed::here
+                   ? admission_.admit_to_replicas(in)
+                   : routed;
+    }
 
   private:
+    Routed find_route(const RouteInput& in);
     Routed route_internal(const RouteInput& in);
     Routed choose_and_take(const RouteInput& in, bool has_levels);
     RingFacts ring_facts() const;

@@ -99,6 +99,7 @@ void SimNet::heal() {
     for (const auto& [pair, was_cut] : std::map(cuts_))
         if (was_cut) cut(pair.first, pair.second, false);
     clogs_.clear();
+    bandwidths_.clear();
     loss_one_in_ = 0;
 }
 
@@ -226,7 +227,11 @@ void SimNet::push(const std::shared_ptr<Connection>& link, int to_side, Packet p
     int64_t us = events_.now_us() + delay_us(from, end.machine);
     if (const auto stall = stalls_.find({from, end.machine}); stall != stalls_.end() && link->lane != kControlLane)
         us = std::max(us, stall->second);
-    packet.arrival_us = end.last_arrival_us = std::max(us, end.last_arrival_us);
+    us = std::max(us, end.last_arrival_us);
+    const auto rate = bandwidths_.find({from, end.machine});
+    if (rate != bandwidths_.end() && link->lane != kControlLane)
+        us += static_cast<int64_t>(packet.frame.size()) * 1'000'000 / rate->second;
+    packet.arrival_us = end.last_arrival_us = us;
     end.waiting_bytes += packet.frame.size();
     end.arriving.push_back(std::move(packet));
     events_.at(end.last_arrival_us, [this, link, to_side] { deliver(link, to_side); });

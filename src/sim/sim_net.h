@@ -64,6 +64,8 @@ class SimNet {
     void set_loss(unsigned one_in) { loss_one_in_ = one_in; }
     /// Everything between these two is so much slower.
     void set_clog(unsigned from, unsigned to, int64_t us) { clogs_[{from, to}] = us; }
+    /// Each data link in this direction carries only so many bytes a second, until heal().
+    void set_bandwidth(unsigned from, unsigned to, int64_t bytes) { bandwidths_[{from, to}] = bytes; }
     /// The data links in this direction hold back new frames until that time. The control link still works, so no relay
     /// replaces them.
     void stall(unsigned from, unsigned to, int64_t until_us) { stalls_[{from, to}] = until_us; }
@@ -121,7 +123,7 @@ class SimNet {
     Rng rng_;
     std::map<unsigned, SimStation*> stations_;
     std::map<std::pair<unsigned, unsigned>, bool> cuts_;
-    std::map<std::pair<unsigned, unsigned>, int64_t> clogs_, stalls_;
+    std::map<std::pair<unsigned, unsigned>, int64_t> clogs_, stalls_, bandwidths_;
     std::vector<std::weak_ptr<Connection>> connections_;
     std::map<NodeId, unsigned> machines_;
     bool is_relaying_ = true;

@@ -375,6 +375,52 @@ TEST_F(LargeCollections, AStandInIsSentTheWholeOnceAndKeepsNothing) {
     EXPECT_EQ(pages(3), 0U);
 }
 
+TEST_F(LargeCollections, NoStandInIsSentTheWholeForAShortPause) {
+    begin(5);
+    fill("'RPUSH', k, ('v'):rep(200)");
+    const uint64_t before = count(&ClusterCounters::bytes_sent);
+    for (const std::vector<unsigned>& paused : {std::vector{0U}, {1}, {2}, {1, 2}, {1, 2, 3, 4}}) {
+        std::vector<Reply> replies;
+        for (unsigned lane = 1; lane <= kThreads; ++lane)
+            replies.push_back(send(0, lane, fmt::format("RPUSH {} x", key_)));
+        cluster_.run_for(50);
+        for (const unsigned machine : paused) cluster_.freeze(machine);
+        cluster_.run_for(300 * kMs);
+        for (const unsigned machine : paused) cluster_.thaw(machine);
+        for (const Reply& reply : replies) EXPECT_THAT(await(reply), StartsWith(":"));
+        cluster_.run_for(kS);
+    }
+    EXPECT_LT(count(&ClusterCounters::bytes_sent) - before, 200U * kElements);
+    EXPECT_EQ(sent_whole(), 0U);
+    EXPECT_EQ(on_all("LLEN {0}"), ":8015\r\n");
+}
+
+TEST_F(LargeCollections, DeltasStillFitAfterAPauseThatLookedLikeASplit) {
+    begin(5);
+    fill("'RPUSH', k, i");
+    for (const unsigned machine : {3U, 4U}) cluster_.freeze(machine);
+    cluster_.run_for(500 * kMs);
+    for (const unsigned machine : {3U, 4U}) cluster_.thaw(machine);
+    cluster_.run_for(2 * kS);
+    ASSERT_NE(core(0).split_began.load(), 0U);
+    constexpr uint64_t kBytes = 30'000;
+    for (const char* push : {"RPUSH", "LPUSH"}) {
+        const uint64_t before = core(0).counters.bytes_sent;
+        EXPECT_THAT(call(0, fmt::format("TORC.WITH W all {} {{0}} {}", push, std::string(kBytes, 'v'))),
+                    StartsWith(":"));
+        EXPECT_LT(core(0).counters.bytes_sent - before, 3 * kBytes) << push;
+    }
+}
+
+TEST_F(LargeCollections, AStandInIsSentTheWholeOnceAWriteNeedsIt) {
+    begin(5);
+    fill("'SADD', k, i");
+    cluster_.freeze(1);
+    cluster_.freeze(2);
+    EXPECT_EQ(call(0, "SADD {0} new"), ":1\r\n");
+    EXPECT_GT(sent_whole(), 0U);
+}
+
 TEST_F(LargeCollections, ChangesOnBothSidesOfACutAllCount) {
     begin();
     fill("'HSET', k, 'f' .. i, i");

@@ -233,9 +233,10 @@ void BusExecutor::send_trace(const RoutedTrace& trace) {
 }
 
 void BusExecutor::send() {
+    constexpr size_t kUnpacedBytes = size_t{4} << 10;  // thousands of sessions may share a link
     while (!boundaries_.empty() && boundaries_.front() <= client_->output_begin + client_->sendable()) {
         const auto size = static_cast<size_t>(boundaries_.front() - client_->output_begin);
-        const bool is_paced = client_->output.size() > ClientCore::kLargeRead && client_->cluster.request.source.link != 0;
+        const bool is_paced = client_->output.size() > kUnpacedBytes && client_->cluster.request.source.link != 0;
         if (__builtin_expect(is_paced, 0) && has_room_ && !has_room_(*client_, size)) return;
         boundaries_.pop_front();
         send_trace(sinks_.front().trace);

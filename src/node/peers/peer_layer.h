@@ -25,12 +25,14 @@
 #include "node/peers/own_copy.h"
 #include "node/peers/peer_links.h"
 #include "node/peers/pending_ops.h"
+#include "node/peers/repair_queues.h"
 #include "node/peers/script_relay.h"
 #include "node/peers/shard_plans.h"
 #include "node/peers/source_probe.h"
 #include "node/peers/subscriber_sync.h"
 #include "node/peers/transfer_rate.h"
 #include "node/peers/use_reporter.h"
+#include "node/peers/write_windows.h"
 #include "stats/hedging.h"
 #include "stats/request_times.h"
 
@@ -82,7 +84,9 @@ struct PeerLayer {
     ScriptRelay scripts;
     InvalidationRelay invalidations;
     SubscriberSync subscribers;
+    WriteWindows windows{cluster, plans, links, clock};
     PendingOps ops;
+    RepairQueues repairs{cluster, links, ops, clock};
     BackgroundSteps steps;
     HandoverGate handover;
     LocalRunner runner;

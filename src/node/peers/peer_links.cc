@@ -79,6 +79,12 @@ bool PeerLinks::is_transferring(NodeId peer, int64_t now_ms) const {
     return link != nullptr && link->transfers.is_moving(now_ms);
 }
 
+bool PeerLinks::is_congested(NodeId peer) const {
+    constexpr size_t kCongestedBytes = size_t{16} << 20;
+    const PeerLink* const link = dialled(peer);
+    return link != nullptr && link->socket->backlog_bytes() >= kCongestedBytes;
+}
+
 bool PeerLinks::send_messages(NodeId to, std::string_view messages) {
     PeerLink* const link = dialled(to);
     if (link != nullptr) frame_of(*link).append(messages);
@@ -93,11 +99,6 @@ bool PeerLinks::send_coalesced(NodeId to, std::string_view messages) {
     frame_of(*link).append(messages);
     link->is_frame_awaited = was_awaited || link->frame.size() >= kMaxCoalescedBytes;
     return true;
-}
-
-bool PeerLinks::send_exchange(NodeId to, const ExchangeMessage& message) {
-    PeerLink* const link = dialled(to);
-    return link != nullptr && append_if_it_fits(*link, message, false);
 }
 
 void PeerLinks::acknowledge(PeerLink& link, uint64_t op) {
@@ -134,6 +135,7 @@ void PeerLinks::send_frame(PeerLink& link) {
     replace_frame_lsns(link.frame, lsns_.current());
     ClusterCounters::add(cluster_.counters.frames_sent);
     ClusterCounters::add(cluster_.counters.bytes_sent, link.frame.size());
+    link.sent_bytes += static_cast<int64_t>(link.frame.size());
     link.socket->send_and_clear(link.frame);
     link.last_ack.end = 0;
     link.is_frame_awaited = false;

@@ -3,7 +3,8 @@
 // A worker dials one link to each peer and sends its requests there. It answers a peer's request on the link
 // that the request came by. Messages collect in one frame per link, until send_frames() ends the loop
 // iteration or the frame has grown to 1 MB. A frame that nobody waits for may stay a few milliseconds longer,
-// so that its peer wakes up less often. A link whose backlog exceeds 64 MB is reset.
+// so that its peer wakes up less often. Senders slow down long before a link's backlog reaches 64 MB
+// (write_windows.h, repair_queues.h), at which it is reset.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -31,6 +32,9 @@ namespace torc {
 /// Identifies a link for the worker's lifetime, so that a late answer can't reach a newer link. Never 0.
 using LinkNumber = uint64_t;
 
+/// Smaller messages are limited by their number. Flow control counts the bytes of the others.
+inline constexpr size_t kLargeMessageBytes = size_t{16} << 10;
+
 struct PeerLink {
     BusLink* socket = nullptr;
     LinkNumber number = 0;
@@ -39,6 +43,7 @@ struct PeerLink {
     bool is_frame_awaited = false;
     int64_t sent_ms = INT64_MIN / 2;  // monotonic: when send_frames() last sent a frame
     int64_t received_ms = 0;          // monotonic: when the last frame arrived
+    int64_t sent_bytes = 0;           // ever handed to the socket
 
     /// The acknowledgement at the frame's end, which the next one may extend (AckMessage::more).
     struct LastAck {
@@ -101,6 +106,9 @@ class PeerLinks {
     /// True if requests to that node, or their answers, may be waiting behind a large frame that moves.
     bool is_transferring(NodeId peer, int64_t now_ms) const;
 
+    /// True if so much is queued for that node that a large command should wait.
+    bool is_congested(NodeId peer) const;
+
     // ---- requests. Each returns false if there is no link to that node, or the message is too large.
     template <class Message>
     bool send(NodeId to, const Message& message) {
@@ -115,7 +123,6 @@ class PeerLinks {
     /// The same if nobody waits for the answer. Such messages make the link send once in
     /// ClusterCore::coalesce_ms at most.
     bool send_coalesced(NodeId to, std::string_view messages);
-    bool send_exchange(NodeId to, const ExchangeMessage& message);
     void flush_batches() const { flush_batches_(); }
 
     // ---- answers

@@ -10,7 +10,7 @@
 namespace torc {
 
 void ReadServer::Answer::send(std::optional<std::string_view> bytes) const {
-    PeerLink* const to = links.find(link);
+    PeerLink* const to = peers.links.find(link);
     if (to == nullptr) return;
     ReadReply reply;
     reply.op = op;
@@ -20,12 +20,12 @@ void ReadServer::Answer::send(std::optional<std::string_view> bytes) const {
         reply.changes = *bytes;
     else
         reply.digest = load_le<uint64_t>(bytes->data());
-    if (!links.append_if_it_fits(*to, reply)) links.answer(link, ReadReply{op, BusStatus::refused, 0, {}});
+    if (!peers.repairs.answer(*to, reply)) peers.links.answer(link, ReadReply{op, BusStatus::refused, 0, {}});
 }
 
 void ReadServer::serve(const Sender& from, const ReadMessage& message, const KeyRef& hashed) {
     PeerLink& link = from.link;
-    const Answer answer{peers_.links, link.number, message.op, message.cells};
+    const Answer answer{peers_, link.number, message.op, message.cells};
     if (message.keys.empty()) return answer.send(std::nullopt);
     // The answer's frame would carry this node's old epoch, and hide the newer ring from the sender.
     if (peers_.plans.awaits_newer_ring() && from.epoch < peers_.plans.newest_epoch())

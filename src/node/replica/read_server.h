@@ -26,7 +26,7 @@ class ReadServer {
   private:
     /// Sends the ReadReply for one request.
     struct Answer {
-        PeerLinks& links;
+        PeerLayer& peers;
         LinkNumber link;
         uint64_t op;
         bool has_cells;  // else a digest

@@ -20,7 +20,8 @@ namespace {
 constexpr size_t kMaxForwardedBytes = size_t{4} << 20;
 
 /// The load that a thread's clients may have in flight before each is limited to its share. A command weighs
-/// its bytes and kWordLoad for each word, so the window holds about 1,300 small SETs.
+/// its bytes and kWordLoad for each word, so the window holds about 1,300 small SETs. Once it has run, it
+/// weighs at least what it replicates or may have to repair.
 constexpr size_t kWindow = size_t{4} << 20, kWordLoad = 1024;
 constexpr size_t kWindowOfSeveralDatacenters = 8 * kWindow;
 
@@ -75,6 +76,9 @@ Routed Admission::admit(const RouteInput& in) {
     if (in.is_from_client()) {
         if (const Routed admitted = admit_from_client(in); __builtin_expect(admitted != Routed::here, 0))
             return admitted;
+    } else if (__builtin_expect(replies.load() >= kWindow, 0)) {
+        // The client's node knows only the size of the commands.
+        return pause_until(in, [&replies] { return replies.load() < kWindow; });
     }
     if (__builtin_expect(state.forwards != 0, 0) && !state.attempt.joined) {
         const bool write = rules_.is_write(in);
@@ -86,6 +90,38 @@ Routed Admission::admit(const RouteInput& in) {
     }
     if (!replies.empty() && rules_.is_write(in)) state.last_write_reply = replies.next_number();
     return in.is_from_client() && !state.attempt.joined ? admit_to_pipeline(in) : Routed::here;
+}
+
+Routed Admission::admit_to_replicas(const RouteInput& in) {
+    const ClusterClient& state = in.client.cluster;
+    const auto has_room = [this, is_large = state.is_large_writer, is_entry = state.entry.is_set()] {
+        return is_entry ? peers_.windows.has_room_for_entry(is_large) : peers_.windows.has_room(is_large);
+    };
+    // Merges must never wait, since their senders' windows depend on them.
+    const bool is_own_work = (in.spec().flags & (kInternal | kTransactionStep)) == kInternal;
+    if (is_own_work || !rules_.is_write(in) || has_room()) return Routed::here;
+    return pause_until(in, has_room);
+}
+
+/// Each connection may have one command in flight, so many of them could fill the link to a coordinator.
+Routed Admission::admit_large_command(const RouteInput& in) {
+    NodeId full = 0;
+    const auto check = [&](ShardId shard) {
+        const NodeId node = remote_coordinator_of(peers_.plans.plan(shard));
+        if (peers_.links.is_congested(node)) full = node;
+    };
+    rules_.for_each_key(in, [&](std::string_view key) { check(shard_of(rules_.slot_of(in, key))); });
+    if (peers_.plans.ring().traits().has_one_coordinator && uses_data(in.spec())) check(0);
+    if (full == 0) return Routed::here;
+    return pause_until(in, [this, full, version = peers_.plans.topology().version] {
+        return !peers_.links.is_congested(full) || peers_.plans.topology().version != version;
+    });
+}
+
+/// The wait needs no limit: the bytes before it are answered, time out, or go with their link.
+Routed Admission::pause_until(const RouteInput& in, PausedClients::Condition has_room) {
+    (void)peers_.paused.pause(in.client, PauseReason::overload, std::move(has_room));
+    return Routed::wait;
 }
 
 inline Routed Admission::admit_to_pipeline(const RouteInput& in) {
@@ -187,6 +223,8 @@ inline Routed Admission::admit_from_client(const RouteInput& in) {
         in.client.read_size = ClientCore::kSmallRead;  // the rest of its burst stays in the socket
         return in.wait_for_replies();
     }
+    if (__builtin_expect(bytes >= kLargeMessageBytes, 0) && admit_large_command(in) == Routed::wait)
+        return Routed::wait;
     const size_t under_way = in.client.cluster.forwarded_bytes;
     if (under_way != 0 && under_way + bytes + in.args.size() * sizeof(std::string) > kMaxForwardedBytes)
         return in.wait_for_replies();

@@ -20,6 +20,12 @@ ForwardedRequest request_of(const std::vector<std::string_view>& words) {
     return request;
 }
 
+/// Many attempts may carry large values at once. The protocol allows for a step that others overtake.
+bool must_wait_for_link(PeerLayer& peers, const ForwardedRequest& request) {
+    return request.commands.bytes().size() >= kLargeMessageBytes && request.node == 0 &&
+           peers.links.is_congested(remote_coordinator_of(peers.plans.plan(request.shard)));
+}
+
 StepReply step_reply_of(std::string_view reply) {
     if (const auto bytes = raw_reply(reply))
         return decode_step_reply(*bytes).value_or(
@@ -175,6 +181,13 @@ SharedStepPort StepSender::port(Consistency level, const ClientCore* client) {
 void StepSender::send(ForwardedRequest request, std::function<void(std::string_view)> on_reply,
                       std::shared_ptr<Session> session) {
     if (is_stopped_) return;
+    if (__builtin_expect(must_wait_for_link(peers_, request), 0)) {
+        after_pause_.emplace_back([this, waiting = std::make_shared<ForwardedRequest>(std::move(request)),
+                                   on_reply = std::move(on_reply), session = std::move(session)] {
+            send(std::move(*waiting), on_reply, session);
+        });
+        return;
+    }
     if (request.session == 0) {
         if (session == nullptr) session = std::make_shared<Session>(*this);
         request.session = session->id;

@@ -448,12 +448,34 @@ TEST_F(Serving, ALinkMayBreakWhileItsRequestsWait) {
     EXPECT_EQ(connect()("PING"), "+PONG\r\n");
 }
 
-TEST_F(Serving, ASlowPeersLinkIsReset) {
+TEST_F(Serving, AReplicaWithAFullLinkGetsNoWrite) {
     begin();
+    (void)sent_to(kB);
+    (void)sent_to(kC);
     link_of(kB)->queued = (64u << 20) + 1;
     connect()("SET " + key_ + " v");
-    EXPECT_TRUE(link_of(kB)->was_reset);
-    EXPECT_FALSE(link_of(kC)->was_reset);
+    EXPECT_THAT(sent_to(kB), SizeIs(0));
+    EXPECT_THAT(sent_to(kC), SizeIs(1));
+    EXPECT_FALSE(link_of(kB)->was_reset);
+}
+
+TEST_F(Serving, APeerThatAsksButDoesNotReadIsReset) {
+    begin();
+    link_of(kB, false)->queued = (64u << 20) + 1;
+    (void)ask(ReadMessage{6, false, {key_}});
+    EXPECT_TRUE(link_of(kB, false)->was_reset);
+}
+
+TEST_F(Serving, ALargeAnswerWaitsForItsLinkAndSmallOnesPassIt) {
+    begin();
+    ASSERT_EQ(merge(change_of(key_, cell_of(std::string(100'000, 'v'), 99, stamp_now()))), BusStatus::done);
+    link_of(kB, false)->queued = 10u << 20;
+    EXPECT_THAT(ask(ReadMessage{6, true, {key_}}), SizeIs(0));
+    EXPECT_THAT(ask(ReadMessage{7, false, {key_}}), SizeIs(1));
+    link_of(kB, false)->queued = 0;
+    const std::vector<Sent> both = ask(ReadMessage{8, false, {key_}});
+    ASSERT_THAT(both, SizeIs(2));
+    EXPECT_GT(both[0].body.size() + both[1].body.size(), 100'000U);
 }
 
 }  // namespace

@@ -471,7 +471,7 @@ void JoinOp::repair(Answer& answer, const Cells& mine) {
     ClusterCounters::add(peers_.cluster.counters.read_repairs);
     answer.repairing = answer.waiting = true;
     if (changes.empty()) return reconcile(answer);
-    if (!peers_.links.send(answer.node, MergeMessage{number, MergeReason::repair, changes}))
+    if (!peers_.repairs.send(answer.node, MergeMessage{number, MergeReason::repair, changes}))
         end_repair(answer, RepairResult::unconfirmed);
 }
 

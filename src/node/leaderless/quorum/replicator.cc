@@ -188,6 +188,9 @@ void Replicator::replicate(ClientCore& client, const Prepared& command, SlotId s
     // replicas need it to detect a race (invariant 2).
     const bool may_batch = counts_itself && (!seen || WriteGroup::all_speak(peers_, plan, bus_since::kRaces));
     const size_t bytes = (patches ? patched : run.changes).size();
+    // A replica that can't use a patch gets the whole cell.
+    state.is_large_writer = run.changes.size() >= kLargeMessageBytes;
+    if (__builtin_expect(state.is_large_writer, 0)) client.replies->raise_load(run.changes.size());
     if (WriteGroup* const batch = may_batch ? batches_.for_write(plan, terms, bytes) : nullptr) {
         const bool waits = !batch->is_met_at_once();
         if (!waits) peers_.times.count(true, terms.level, 0);
@@ -280,8 +283,7 @@ void Replicator::check_read(ClientCore& client, const CommandSpec& spec, Args ar
     unleased_.clear();
     for (const KeyRef& key : keys)
         if (!lease.covers(key.slot)) unleased_.push_back(key);
-    if (!unleased_.empty())
-        return compare_digests(client, spec, args, level, hold_reply(client, reply.mark, reply.lsn));
+    if (!unleased_.empty()) return compare_digests(client, spec, args, level, reply);
     count_local_read(client, level);
     ClusterCounters::add(peers_.cluster.counters.leased_reads, client.cluster.attempt.joined ? 0 : 1);
 }
@@ -292,11 +294,18 @@ void Replicator::count_local_read(const ClientCore& client, Consistency level) {
 }
 
 void Replicator::compare_digests(ClientCore& client, const CommandSpec& spec, Args args, Consistency level,
-                                 uint64_t held_reply) {
+                                 const Reply& reply) {
     const std::vector<KeyRef>& keys = peers_.local.run().known;
     const ShardId shard = unleased_.front().shard();
     digests_.clear();
-    for (const KeyRef& key : unleased_) digests_.push_back(cell_digest(peers_.local.cells().cell(key.bytes)));
+    size_t bytes = 0;  // that a read repair would move
+    for (const KeyRef& key : unleased_) {
+        const std::string_view cell = peers_.local.cells().cell(key.bytes);
+        digests_.push_back(cell_digest(cell));
+        bytes += cell.size();
+    }
+    if (__builtin_expect(bytes >= kLargeMessageBytes, 0)) client.replies->raise_load(bytes);
+    const uint64_t held_reply = hold_reply(client, reply.mark, reply.lsn);
     const uint64_t digest = combined_digest(digests_);
     const bool may_batch = keys.size() == 1 && !runs_script(spec) && !client.cluster.attempt.joined;
     // A trusted coordinator lacks no write, so its first reply stands unless it is replaced meanwhile.

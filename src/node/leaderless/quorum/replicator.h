@@ -46,7 +46,7 @@ class Replicator {
     void count_local_read(const ClientCore& client, Consistency level);
     void check_read(ClientCore& client, const CommandSpec& spec, Args args, const Reply& reply);
     void compare_digests(ClientCore& client, const CommandSpec& spec, Args args, Consistency level,
-                         uint64_t held_reply);
+                         const Reply& reply);
     void delete_expired_keys();
     std::string versions_seen_by_deltas(std::string_view changes) const;
 

@@ -126,9 +126,11 @@ bool WriteGroup::send() {
     sent_ = true;
     choose_awaited();
     boost::container::small_vector<NodeId, 2> lost;
-    for (const Target& target : targets_) {
-        const bool is_sent = target.is_awaited ? peers_.links.send_messages(target.node, messages_)
-                                               : peers_.links.send_coalesced(target.node, messages_);
+    for (Target& target : targets_) {
+        target.share = peers_.windows.reserve(target.node, messages_.size() + kept_.size());
+        const bool is_sent = target.share != nullptr &&
+                             (target.is_awaited ? peers_.links.send_messages(target.node, messages_)
+                                                : peers_.links.send_coalesced(target.node, messages_));
         if (!is_sent) lost.push_back(target.node);
     }
     bool over = false;
@@ -222,6 +224,7 @@ bool WriteGroup::on_ack(NodeId from, const AckMessage& ack) {
             covered(clients_[write.client], *target);
         write.heard |= bit;
         --missing_;
+        ++target->answers;
         if (write.alone != 0 || write.answered) continue;
         if (std::exchange(looked_at, write.heard) != write.heard) {
             is_met = is_met_by(write.heard);
@@ -231,6 +234,7 @@ bool WriteGroup::on_ack(NodeId from, const AckMessage& ack) {
         write.answered = is_met;
         if (is_met) due.add(*clients_[write.client].replies, write.reply);
     }
+    if (target->answers == writes_.size()) WriteWindows::note_answer(target->share);
     due.complete();
     return missing_ == 0;
 }
@@ -239,6 +243,7 @@ bool WriteGroup::on_ack(NodeId from, const AckMessage& ack) {
 bool WriteGroup::on_peer_lost(NodeId peer) {
     const auto target = std::ranges::find(targets_, peer, &Target::node);
     if (target == targets_.end() || !sent_) return false;
+    target->share = nullptr;
     for (Write& write : writes_) {
         if ((write.heard & bit_of(*target)) != 0) continue;
         if (write.alone == 0) go_alone(write, [peer](BusOp& op) { return op.on_peer_lost(peer); });

@@ -86,6 +86,8 @@ class WriteGroup final : public BusOp {
         size_t place = 0;   // of the replica in the first write's plan
         uint64_t link = 0;  // by which it answers; 0: it hasn't yet
         bool is_awaited = false;  // else its messages are coalesced with later ones
+        uint16_t answers = 0;
+        WriteWindows::Share share = {};  // until it has answered all writes
     };
     /// A connection's writes, one behind the other.
     struct From {

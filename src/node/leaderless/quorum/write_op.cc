@@ -107,15 +107,20 @@ void WriteOp::go_on(uint64_t epoch, bool answered, std::span<const Sent> sent) {
     }
 }
 
-bool WriteOp::send_changes(NodeId node, MergeReason reason) {
+/// The target is waiting afterwards, unless it has no link or is left behind.
+void WriteOp::send_changes(Target& target, MergeReason reason) {
     MergeMessage message{number, reason, changes_};
-    if (begun_.seen && peers_.links.version_of(node) >= bus_since::kRaces) message.seen = *begun_.seen;
-    return peers_.links.send(node, message);
+    if (begun_.seen && peers_.links.version_of(target.node) >= bus_since::kRaces) message.seen = *begun_.seen;
+    target.share = peers_.windows.reserve(target.node, changes_.size());
+    target.waiting = target.share != nullptr && peers_.links.send(target.node, message);
+    if (!target.waiting) target.share = nullptr;
 }
 
 void WriteOp::send_to(NodeId node, size_t place, bool stand_in) {
-    const bool sent = send_changes(node, stand_in ? MergeReason::stand_in : MergeReason::write);
-    targets_.push_back({node, place, stand_in, sent});
+    Target target{node, place, stand_in};
+    send_changes(target, stand_in ? MergeReason::stand_in : MergeReason::write);
+    const bool sent = target.waiting;
+    targets_.push_back(std::move(target));
     if (mutant("ack-counted-when-sent")) count(place, stand_in);
     if (!sent) find_stand_in(place);  // each is asked once
 }
@@ -150,12 +155,15 @@ bool WriteOp::has_enough_owners() const {
     return needed.met();
 }
 
+bool WriteOp::is_met() const {
+    return owners_.met() || (quorum_.met() && counts_stand_ins());
+}
+
 /// Only the key's own replicas can detect a write by another coordinator. Fallback replicas therefore count only
 /// if the awaited replicas are too few for the level, and no replica has reported a race or given an answer
 /// that may hide one.
-bool WriteOp::is_met() const {
-    if (owners_.met()) return true;
-    if (!quorum_.met() || std::ranges::any_of(targets_, &Target::raced)) return false;
+bool WriteOp::counts_stand_ins() const {
+    if (std::ranges::any_of(targets_, &Target::raced)) return false;
     if (std::ranges::any_of(targets_, &Target::objects) || !has_enough_owners()) return false;
     Quorum expected = owners_;
     for (const Target& target : targets_)
@@ -209,19 +217,32 @@ void WriteOp::send_again() {
     if (answered_ || begun_.pauses != peers_.fencing.pauses()) return;
     for (Target& target : targets_)
         if (!target.waiting && !target.stand_in && !target.raced && !owners_.counted(target.place))
-            target.waiting = send_changes(target.node, MergeReason::write);
+            send_changes(target, MergeReason::write);
 }
 
 /// Its copy wasn't the one that a patch or a delta was made of. Not after a pause, as send_again().
 void WriteOp::send_whole(Target& target) {
     if (!answered_ && begun_.pauses != peers_.fencing.pauses()) return;
-    target.waiting = send_changes(target.node, MergeReason::write);
+    send_changes(target, MergeReason::write);
     if (!target.waiting) find_stand_in(target.place);
+}
+
+/// A stand-in can use a delta only after it has got the whole value, and drops that when the owner is back. A short
+/// silence mustn't cost so much.
+bool WriteOp::is_worth_a_copy(const Target& stand_in) const {
+    constexpr int64_t kShortPauseMs = PauseWatch::kLimitNs / 1'000'000;  // it may make a node a suspect
+    const Peer* const owner = peers_.plans.topology().peer(plan_->replicas[stand_in.place].id);
+    if (owner == nullptr || !owner->usable()) return true;
+    const PeerLink* const link = peers_.links.dialled(owner->id);
+    const bool was_just_heard = link != nullptr && peers_.clock.now_ms() - link->received_ms < kShortPauseMs;
+    return !answered_ && !was_just_heard && counts_stand_ins();
 }
 
 /// It gets what it lacks, and then this write once more: only that is acknowledged.
 void WriteOp::reconcile(Target& target) {
     constexpr uint8_t kMostTries = 3;
+    target.lacks_base = target.stand_in && !is_worth_a_copy(target);
+    if (target.lacks_base) return;
     std::vector<std::string_view> keys;
     for (std::string_view rest = changes_; const auto change = next_change(rest);)
         if (is_delta(change->cell) && (keys.empty() || keys.back() != change->key)) keys.push_back(change->key);
@@ -268,6 +289,7 @@ bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
     const auto target = std::ranges::find(targets_, from, &Target::node);
     if (target == targets_.end() || !(target->waiting || target->has_newer_ring)) return false;
     target->waiting = target->has_newer_ring = false;
+    WriteWindows::note_answer(target->share);
     if (!answered_ && is_of_older_ring()) {
         restart();
         return over();
@@ -305,6 +327,7 @@ bool WriteOp::on_peer_lost(NodeId peer) {
     const auto target = std::ranges::find(targets_, peer, &Target::node);
     if (target == targets_.end() || !target->waiting) return false;
     target->waiting = false;
+    target->share = nullptr;
     const size_t place = target->place;
     // Even an answered write wants its N copies: the stand-in keeps one until the replica is back.
     find_stand_in(place);
@@ -328,6 +351,13 @@ void WriteOp::restart() {
     answered_ |= was_answered;
 }
 
+/// An owner that is still receiving a large write isn't silent, and more copies would slow it down.
+bool WriteOp::is_receiving(const Target& target, int64_t now_ms) const {
+    if (!target.waiting) return false;
+    return (changes_.size() >= kLargeMessageBytes && peers_.windows.is_moving(target.node)) ||
+           (changes_.size() > peers_.cluster.most_written_bytes() && peers_.links.is_transferring(target.node, now_ms));
+}
+
 bool WriteOp::on_tick(int64_t now_ms) {
     const bool knows_better = has_heard_of_newer_ring() && peers_.plans.topology().version != plan_->version;
     if (knows_better || (!answered_ && is_of_older_ring())) restart();
@@ -336,12 +366,10 @@ bool WriteOp::on_tick(int64_t now_ms) {
     if (!is_of_older_ring()) settle_if_met();  // the lease of a silent replica may have ended
     // No acknowledgement counts after a fence, and a handover or a lock may be waiting for this write.
     if (begun_.doubts != peers_.fencing.times_fenced() && !is_met()) give_up();
+    for (size_t i = 0, n = targets_.size(); i < n; ++i)
+        if (targets_[i].lacks_base) reconcile(targets_[i]);
     if (hedged_ || now_ms - started_ms_ < kSilenceMs) return over();
-    // An owner that is still receiving a large write isn't silent, and more copies would slow it down.
-    const auto is_receiving = [&](const Target& target) {
-        return target.waiting && peers_.links.is_transferring(target.node, now_ms);
-    };
-    if (changes_.size() > peers_.cluster.most_written_bytes() && std::ranges::any_of(targets_, is_receiving))
+    if (std::ranges::any_of(targets_, [&](const Target& target) { return is_receiving(target, now_ms); }))
         return false;
     hedged_ = true;
     settle_if_met();

@@ -13,6 +13,7 @@
 #include "bus/bus_op.h"
 #include "keyspace/cluster_state/shard_plan.h"
 #include "node/local/clients/reply_queue.h"
+#include "node/peers/write_windows.h"
 
 namespace torc {
 
@@ -78,19 +79,24 @@ class WriteOp final : public BusOp {
         /// It has answered `elsewhere`, so the write is sent again when this node has a newer ring. That answer
         /// may belong to a send before restart(), and so a further one is accepted.
         bool has_newer_ring = false;
+        bool lacks_base = false;  // a stand-in that can't use the deltas, and hasn't been sent their values
+        WriteWindows::Share share = {};
     };
     bool has_heard_of_newer_ring() const;
-    bool send_changes(NodeId node, MergeReason reason);
+    void send_changes(Target& target, MergeReason reason);
     void send_to(NodeId node, size_t place, bool stand_in);
     void find_stand_in(size_t place);
     void send_again();
     void send_whole(Target& target);
     void reconcile(Target& target);
+    bool is_worth_a_copy(const Target& stand_in) const;
     bool on_reconciled(NodeId node, bool good);
     void count(size_t place, bool stand_in);
     void count_own_copy();
     bool has_enough_owners() const;
     bool is_met() const;
+    bool counts_stand_ins() const;
+    bool is_receiving(const Target& target, int64_t now_ms) const;
     bool is_awaited(const Target& owner) const;
     bool waits_for_lease_holder() const;
     void settle_if_met();

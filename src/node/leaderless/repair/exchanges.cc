@@ -93,7 +93,8 @@ class Exchanges::InitiatorOp final : public BusOp {
                    (copy_.is_listing(scope_.shard) && peers_.cluster.disk == DiskState::healthy)) {
             sent_ms_ = now;
         }
-        return now - sent_ms_ > kRequestTimeoutMs && end(false);
+        const int64_t due_ms = sent_ms_ + kRequestTimeoutMs;
+        return now > due_ms && !may_be_queued(due_ms, now) && end(false);
     }
     bool on_deadline() override { return end(false); }
 
@@ -102,11 +103,15 @@ class Exchanges::InitiatorOp final : public BusOp {
         return ReplicaDisks(peers_.plans.topology(), peers_.cluster).state_of(scope_.peer) ==
                DiskState::healthy;
     }
+    /// A node reports itself as busy while a long queue of repairs moves (node/peers/repair_queues.h).
+    bool may_be_queued(int64_t due_ms, int64_t now_ms) const {
+        return is_peer_disk_healthy() && peers_.cluster.disk == DiskState::healthy &&
+               peers_.cluster.extensions.is_extended(DeadlineExtensions::kAnyPeer, due_ms, now_ms);
+    }
     bool send() {
-        return peers_.links.send_exchange(scope_.peer, {.op = number,
-                                                        .bytes = request_,
-                                                        .least = scope_.least_asked,
-                                                        .is_for_handoff = is_for_handoff_});
+        const ExchangeMessage request{
+            .op = number, .bytes = request_, .least = scope_.least_asked, .is_for_handoff = is_for_handoff_};
+        return peers_.repairs.send(scope_.peer, request, false);
     }
     bool end(bool good) {
         if (std::exchange(is_over_, true)) return true;
@@ -200,8 +205,9 @@ class Exchanges::ResponderOp final : public BusOp {
         return false;
     }
     bool reply(BusStatus status, std::string_view bytes) {
-        if (std::string* const frame = peers_.links.frame_of(link_))
-            append_message(*frame, ExchangeMessage{op_, status, bytes}, true);
+        PeerLink* const link = peers_.links.find(link_);
+        if (link != nullptr && !peers_.repairs.answer(*link, ExchangeMessage{op_, status, bytes}, true))
+            append_message(peers_.links.frame_of(*link), ExchangeMessage{op_, BusStatus::refused, {}}, true);
         return true;
     }
 

@@ -18,6 +18,8 @@ namespace {
 constexpr int64_t kReconcileMs = 30'000;
 /// The pause after a failure, so that a peer that refuses a whole cell isn't sent it with each write.
 constexpr int64_t kRestMs = 1000;
+/// A whole cell is in memory until it has arrived, and a pipeline of small deltas may call for thousands.
+constexpr uint64_t kMaxMovingBytes = uint64_t{32} << 20;
 
 std::string first_cell(std::string_view changes) {
     const auto change = next_change(changes);
@@ -32,7 +34,10 @@ class Reconciler::Op final : public BusOp {
         : all_(all), peers_(all.peers_), peer_(peer), key_(key) {}
     Op(const Op&) = delete;
     Op& operator=(const Op&) = delete;
-    ~Op() override { all_.running_.erase({peer_, key_}); }
+    ~Op() override {
+        end_turn();
+        all_.running_.erase({peer_, key_});
+    }
 
     void begin() {
         served_ = std::exchange(waiting_, {});
@@ -92,11 +97,13 @@ class Reconciler::Op final : public BusOp {
         if (!cells) {
             // A record that is too damaged to show its key stays in the index until a whole cell replaces it.
             both_lack_ = false;
+            whole_bytes_ = bytes_if_sent_whole(theirs_);
             return reply.starts_with("-CORRUPT") && !theirs_.empty() ? pull(0) : fail();
         }
         const std::string mine = first_cell(*cells);
         digest_ = cell_digest(mine);
         if (digest_ == cell_digest(theirs_)) return succeed();
+        whole_bytes_ = std::max(bytes_if_sent_whole(mine), bytes_if_sent_whole(theirs_));
         const bool has_all = has_all_of(mine, theirs_);
         // This includes equal contexts: the cap on siblings may have left different values on each side.
         both_lack_ = has_all == has_all_of(theirs_, mine);
@@ -146,18 +153,33 @@ class Reconciler::Op final : public BusOp {
         return false;
     }
     bool send_whole(std::string_view changes) {
-        return changes.empty() ? fail()
-                               : send(Phase::pushing, MergeMessage{number, MergeReason::repair, changes});
+        phase_ = Phase::pushing;
+        const MergeMessage message{number, MergeReason::repair, changes};
+        return (changes.empty() || !peers_.repairs.send(peer_, message)) && fail();
     }
 
-    /// Returns false if another thread is transferring the same cell. This one then checks again later.
+    uint64_t bytes_if_sent_whole(std::string_view cell) const {
+        return is_heavy_collection(cell, peers_.cluster.most_light_weight()) ? 0 : cell_weight(cell);
+    }
+    /// Returns false if another thread is transferring the same cell, or too many others are on their way.
+    /// This operation then checks again later.
     bool take_turn() {
-        if (!claim_ && !claim_.take(peers_.cluster.transfers, peer_, key_)) phase_ = Phase::yielding;
-        return static_cast<bool>(claim_);
+        if (claim_) return true;
+        uint64_t& moving_bytes = all_.moving_bytes_[peer_];
+        if (moving_bytes >= kMaxMovingBytes || !claim_.take(peers_.cluster.transfers, peer_, key_)) {
+            phase_ = Phase::yielding;
+            return false;
+        }
+        moving_bytes += counted_bytes_ = whole_bytes_;
+        return true;
+    }
+    void end_turn() {
+        if (claim_) all_.moving_bytes_[peer_] -= counted_bytes_;
+        claim_.release();
     }
 
     bool succeed() {
-        claim_.release();
+        end_turn();
         for (const Done& done : std::exchange(served_, {})) done(true);
         if (waiting_.empty()) return true;
         begin();
@@ -168,7 +190,7 @@ class Reconciler::Op final : public BusOp {
         return fail();
     }
     bool fail() {
-        claim_.release();
+        end_turn();
         phase_ = Phase::resting;
         deadline_ms = peers_.clock.now_ms() + kRestMs;
         for (std::vector<Done>* const some : {&served_, &waiting_})
@@ -185,6 +207,7 @@ class Reconciler::Op final : public BusOp {
     bool is_new_ = false;                 // the first caller isn't registered yet
     std::string theirs_;
     uint64_t digest_ = 0;
+    uint64_t whole_bytes_ = 0, counted_bytes_ = 0;  // the second is in moving_bytes_
     bool both_lack_ = false;
     bool was_refused_ = false;
     CellTransfers::Claim claim_;

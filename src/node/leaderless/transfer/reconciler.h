@@ -8,6 +8,7 @@
 // Thread rule: its worker's.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <span>
@@ -44,6 +45,7 @@ class Reconciler {
 
     PeerLayer& peers_;
     std::map<std::pair<NodeId, std::string>, Op*> running_;
+    std::map<NodeId, uint64_t> moving_bytes_;  // of the whole cells on their way to or from each peer
 };
 
 }  // namespace torc

@@ -97,6 +97,7 @@ Lsn EntryWriter::append(Group& group, ClientCore& client, const Prepared& comman
     const Position position = group.next_position();
     awaited_.number = position.number;
     awaited_.has_changes = !run.changes.empty();
+    awaited_.bytes = run.changes.size();
     const int64_t time_ms = std::max(run.now_ms, shared_->time_ms.load(std::memory_order_relaxed));
     shared_->time_ms.store(time_ms, std::memory_order_release);
     shared_->timed_term = awaited_.term;

@@ -19,6 +19,7 @@ struct Awaited {
     uint64_t number = 0;       // this entry must be committed
     uint64_t round = 0;        // Group::confirmed() must have reached this
     bool has_changes = false;  // the command made that entry, with its receipts
+    size_t bytes = 0;          // of those changes
 };
 
 enum class Progress : uint8_t {

@@ -57,7 +57,7 @@ bool LinearizableLayer::has_paused_clients() const {
 
 bool LinearizableLayer::has_work() const {
     return leaders_.watches_any() || server_.has_active_sessions() || has_paused_clients() ||
-           links_.has_loopback_frame();
+           links_.has_loopback_frame() || !large_entries_.empty();
 }
 
 void LinearizableLayer::end_turn() {
@@ -67,6 +67,7 @@ void LinearizableLayer::end_turn() {
 void LinearizableLayer::poll() {
     if (!std::exchange(is_awaiting_, true)) groups_.views.await(true);
     has_held_ = false;
+    release_large_entries();
     streams_.release_held();
     if (leaders_.take_change()) streams_.check_attempts();
     if (has_paused_clients()) router_.to_leader().time_elections(0);
@@ -139,11 +140,30 @@ void LinearizableLayer::ran(ClientCore& client, size_t mark) {
     LinearizableClient* const state = client.cluster.linearizable.get();
     if (state == nullptr) return;
     const Awaited& awaited = groups_.writer.awaited();
+    // A session's executor serves other connections too.
+    if (awaited.has_changes && state->session == nullptr)
+        client.cluster.is_large_writer = awaited.bytes >= kLargeMessageBytes;
+    if (__builtin_expect(awaited.bytes >= kLargeMessageBytes, 0)) count_large_entry(client, awaited);
     if (state->session != nullptr) return state->session->ran(client, awaited);
     if (CommandStream* const stream = std::exchange(state->running, nullptr)) {
         stream->ran(awaited, mark);
         has_held_ = true;
     }
+}
+
+/// Each group limits its own uncommitted entries, but hundreds of groups may share a link.
+void LinearizableLayer::count_large_entry(ClientCore& client, const Awaited& awaited) {
+    client.replies->raise_load(awaited.bytes);
+    large_entries_.push_back({awaited, peers_.windows.reserve_for_entry(awaited.bytes)});
+}
+
+void LinearizableLayer::release_large_entries() {
+    for (LargeEntry& entry : large_entries_) {
+        const Progress progress = groups_.views.progress(entry.awaited);
+        if (progress == Progress::committed) WriteWindows::note_answer(entry.share);
+        if (progress == Progress::term_ended) entry.share = nullptr;
+    }
+    std::erase_if(large_entries_, [](const LargeEntry& entry) { return entry.share == nullptr; });
 }
 
 bool LinearizableLayer::on_message(LinkNumber link, const BusFrameReader::Message& message) {

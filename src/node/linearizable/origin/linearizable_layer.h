@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/linearizable/groups/group_layer.h"
 #include "node/linearizable/leader/leader_server.h"
@@ -55,9 +56,16 @@ class LinearizableLayer {
     void on_link_down(LinkNumber link);
 
   private:
+    struct LargeEntry {
+        Awaited awaited;
+        WriteWindows::Share share;
+    };
+
     bool has_paused_clients() const;
     bool has_work() const;
     void poll();
+    void count_large_entry(ClientCore& client, const Awaited& awaited);
+    void release_large_entries();
     void call_leaderless_waiters();
     std::string_view receipts_of(ClientCore& client, std::string_view reply);
 
@@ -69,6 +77,8 @@ class LinearizableLayer {
     LeaderServer server_;
     StreamTable streams_;
     LevelRouter router_;
+    std::vector<LargeEntry> large_entries_;  // that this thread has made, until they are committed
+
     bool is_awaiting_ = false;       // GroupViews::await()
     bool has_held_ = false;          // a reply was held since the last poll()
     bool delays_handovers_ = false;  // a HandoverDelay was added

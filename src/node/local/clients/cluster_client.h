@@ -134,6 +134,7 @@ struct ClusterClient {
     RequestOptions request;
     uint64_t routed_reply = 0;  // the number that the reply gets in the ReplyQueue, if the command is forwarded
     bool awaits_trace = false;  // MONITOR must show the inside of a forwarded command before the next one
+    bool is_large_writer = false;  // its last write on this node was a large message for the replicas
 
     // ---- the router's result
     /// Set by the router if the command runs on this node as the leader of a consensus group.

@@ -14,7 +14,9 @@ bool PausedClients::pause(ClientCore& client, PauseReason reason, Condition is_o
     const int64_t now_ms = advance_time_ms();
     if (!time) time = PauseTime{now_ms, timeout_ms};
     if (now_ms - time->since_ms >= time->timeout_ms) return false;
-    paused_.push_back({client.replies, reason, *time, std::move(is_over)});
+    const auto place = std::ranges::upper_bound(paused_, time->since_ms, {},
+                                                [](const Paused& each) { return each.time.since_ms; });
+    paused_.insert(place, {client.replies, reason, *time, std::move(is_over)});
     ++counts_[static_cast<size_t>(reason)];
     pause_routing(client);
     return true;

@@ -33,10 +33,11 @@ enum class PauseReason : uint8_t {
     backing,      // too few replicas back this node, or it is fetching from them
     message,      // a change of subscriptions follows the messages that pipelines hold back
     search,       // other nodes answer a query, or exchange the definitions of indexes
+    overload,     // too many bytes are on their way to another node
 };
-inline constexpr auto kPauseReasonNames =
-    std::to_array<std::string_view>({"handover", "coordinator", "catch_up", "replica", "leader", "ring",
-                                     "disk", "flush", "waiter", "key_lock", "backing", "message", "search"});
+inline constexpr auto kPauseReasonNames = std::to_array<std::string_view>(
+    {"handover", "coordinator", "catch_up", "replica", "leader", "ring", "disk", "flush", "waiter",
+     "key_lock", "backing", "message", "search", "overload"});
 
 /// A command's first pause for one reason, by the list's own clock.
 struct PauseTime {
@@ -62,7 +63,8 @@ class PausedClients {
     int64_t longest_wait_ms(PauseReason reason, int64_t timeout_ms) const;
     uint64_t count(PauseReason reason) const { return counts_[static_cast<size_t>(reason)].load(); }
 
-    /// Wakes the clients whose wait is over. Call it at the end of each loop iteration, and at each tick.
+    /// Wakes the clients whose wait is over, first the commands that have waited longest. Call it at the end
+    /// of each loop iteration, and at each tick.
     void poll(bool is_tick) {
         if (__builtin_expect(!paused_.empty(), 0)) wake_due(is_tick);
     }

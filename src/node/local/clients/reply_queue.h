@@ -5,6 +5,7 @@
 // deadline. It may outlive the connection; then completing it does nothing. All on the connection's thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -46,6 +47,8 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
 
     /// The command that is being routed weighs so many bytes, for as long as its reply is pending.
     void expect_load(size_t bytes) { next_load_ = bytes; }
+    /// The command has run, and weighs at least so much because of its changes or the cells that it has read.
+    void raise_load(size_t bytes) { next_load_ = std::max(next_load_, bytes); }
     /// The weight of the commands whose replies are pending.
     size_t load() const { return load_; }
     /// Records the node that the command of a pending reply was forwarded to.
