@@ -184,6 +184,7 @@ torc_test(NAME process.cluster.lone_writes LABELS process TIMEOUT 200 COMMAND ${
 torc_test(NAME process.cluster.lone_elements LABELS process TIMEOUT 200 COMMAND ${lone_node} -k _in_doubt_)
 torc_test(NAME process.cluster.lone_walks LABELS process TIMEOUT 200 COMMAND ${lone_node} LoneCoordinator.test_walks_fail_at_once)
 torc_test(FULL NAME process.cluster.lone_node_more LABELS process TIMEOUT 400 COMMAND ${lone_node} -k LoneCoordinator.test_failed -k LoneNode.test_walks -k declared_down)
+torc_test(FULL NAME process.cluster.returning_node LABELS process TIMEOUT 200 COMMAND ${lone_node} ReturningNode)
 set(split_ring ${python} ${here}/failures/split_ring_test.py ${server})
 torc_test(NAME process.cluster.split_ring LABELS process TIMEOUT 300 COMMAND ${split_ring} -k given_twice)
 torc_test(FULL NAME process.cluster.split_ring_all LABELS process TIMEOUT 300 COMMAND ${split_ring})
