@@ -224,17 +224,17 @@ Lookup random_in_table(const StoreIndex& index, DbId db, ShardId shard, Rng& ran
 struct Store::Parts {
     Parts(StoreIndex& index, RecordStore& records, const Options& options)
         : checkpointer(index, records, options.log.segment_bytes),
-          eviction(index, records, checkpointer, options.random_seed),
-          expiry(index, records),
           page_freer(index, records, checkpointer),
+          eviction(index, records, checkpointer, page_freer, options.random_seed),
+          expiry(index, records),
           defragmenter(index, records),
           warmer(index, records, eviction),
           merged_index(index, records) {}
 
     Checkpointer checkpointer;
+    PageFreer page_freer;
     StoreEviction eviction;
     StoreExpiry expiry;
-    PageFreer page_freer;
     Defragmenter defragmenter;
     Warmer warmer;
     StoreMergedIndex merged_index;

@@ -246,6 +246,137 @@ TEST_F(StorePages, ThatSamplesMissAreNoReasonToRefuseWrites) {
     EXPECT_FALSE(step(store_->used_bytes() - 1)) << "the index alone is too much";
 }
 
+/// The maintenance thread never runs here, as if it were busy.
+class PagedCache : public StorePages {
+  protected:
+    static constexpr uint64_t kValues = 40;
+
+    void fill(bool log_enabled, MaxmemoryPolicy policy) {
+        open(log_enabled);
+        store_->set_memory_policy(0, policy, 5, 10, 1);
+        for (uint64_t i = 1; i <= kValues; ++i) add(i);
+        limit_ = store_->used_bytes();
+        store_->set_memory_policy(limit_, policy, 5, 10, 1);
+    }
+    void add(uint64_t number) {
+        const std::string key = std::to_string(number);
+        put_large(key, number, clock_.now_ms + 1'000'000'000);
+        with(key, [&](const KeyRef& at, Record*) {
+            for (PageNumber page = 0; page < kPages; ++page) {
+                const PageName name(number, page);
+                const KeyRef place = name.ref(at.slot, store_->hash_seed());
+                store_->put(batch_, pages_of(0), place, store_->lookup(pages_of(0), place).record, kPageType,
+                            std::string(1000, 'v'), kNoExpiry);
+            }
+        });
+        store_->log().flush();
+    }
+    bool evict() {
+        return store_->evict_step(batch_, clock_.now_ms, 1000, [](DbId, std::string_view) {});
+    }
+    void start_over() {
+        store_.reset();
+        std::filesystem::remove_all(directory_);
+    }
+
+    uint64_t limit_ = 0;
+};
+
+TEST_F(PagedCache, KeepsItsLimitUnderEveryPolicyAndEvictsNoMoreThanThat) {
+    using enum MaxmemoryPolicy;
+    for (const bool log_enabled : {false, true}) {
+        for (const auto policy : {allkeys_lru, allkeys_lfu, allkeys_lrm, allkeys_random, volatile_lru,
+                                  volatile_lfu, volatile_lrm, volatile_random, volatile_ttl}) {
+            SCOPED_TRACE(static_cast<int>(policy));
+            fill(log_enabled, policy);
+            for (uint64_t i = 1; i <= 10; ++i) {
+                add(kValues + i);
+                ASSERT_TRUE(evict());
+                ASSERT_LE(store_->used_bytes(), limit_);
+                ASSERT_GE(store_->db_size(0), kValues - 1);
+            }
+            free_all();
+            EXPECT_EQ(pages(), store_->db_size(0) * kPages);
+            start_over();
+        }
+    }
+}
+
+TEST_F(PagedCache, KeepsTheKeysInUseThoughEachHasAShardOfItsOwn) {
+    fill(false, MaxmemoryPolicy::allkeys_lru);
+    for (uint64_t i = 1; i <= 200; ++i) {
+        clock_.now_ms += 1000;
+        for (uint64_t hot = 1; hot <= kValues / 4; ++hot) {
+            ASSERT_TRUE(with(std::to_string(hot), [&](const KeyRef&, Record* record) {
+                if (record != nullptr) store_->touch(record, clock_.now_ms);
+                return record != nullptr;
+            })) << i;
+        }
+        clock_.now_ms += 1000;
+        add(kValues + i);
+        ASSERT_TRUE(evict());
+    }
+}
+
+TEST_F(PagedCache, FreesDeletedValuesBeforeItEvictsOrRefuses) {
+    for (const auto policy : {MaxmemoryPolicy::allkeys_lru, MaxmemoryPolicy::noeviction}) {
+        fill(false, policy);
+        del("1");
+        del("2");
+        add(kValues + 1);
+        EXPECT_TRUE(evict());
+        EXPECT_LE(store_->used_bytes(), limit_);
+        EXPECT_EQ(store_->stats().evicted_keys, 0U);
+        start_over();
+    }
+}
+
+TEST_F(PagedCache, WaitsForADeletedValueWhoseShardIsBusyButNotForMore) {
+    fill(false, MaxmemoryPolicy::allkeys_random);
+    del("1");
+    del("2");
+    add(kValues + 1);
+    const auto evict_while_busy = [&] {
+        const std::scoped_lock busy(store_->shard_lock(ref("1").shard()),
+                                    store_->shard_lock(ref("2").shard()));
+        return evict();
+    };
+    EXPECT_TRUE(evict_while_busy());
+    EXPECT_EQ(store_->stats().evicted_keys, 0U);
+    for (uint64_t i = 2; i <= 5; ++i) add(kValues + i);
+    EXPECT_TRUE(evict_while_busy());
+    EXPECT_GE(store_->stats().evicted_keys, 2U);
+}
+
+TEST_F(PagedCache, LeavesPagesOnDiskToTheMaintenanceThreadAlsoAcrossARestart) {
+    fill(true, MaxmemoryPolicy::allkeys_lru);
+    with("1", [&](const KeyRef& at, Record*) {
+        const PageName name(1, 70);
+        Record* const page = store_->lookup(pages_of(0), name.ref(at.slot, store_->hash_seed())).record;
+        EXPECT_TRUE(store_->unload(pages_of(0), at.slot, page));
+    });
+    del("1");
+    add(kValues + 1);
+    add(kValues + 2);
+    EXPECT_TRUE(evict());
+    EXPECT_LE(store_->used_bytes(), limit_);
+    EXPECT_EQ(store_->stats().cold_reads, 0U);
+    reopen();
+    free_all();
+    EXPECT_EQ(pages(), store_->db_size(0) * kPages);
+}
+
+TEST_F(PagedCache, UnloadsPagesWhoseKeysAreOnlyOnDisk) {
+    fill(true, MaxmemoryPolicy::allkeys_lru);
+    for (uint64_t i = 1; i <= kValues; ++i)
+        with(std::to_string(i),
+             [&](const KeyRef& at, Record* key) { EXPECT_TRUE(store_->unload(0, at.slot, key)); });
+    store_->set_memory_policy(limit_ - 200'000, MaxmemoryPolicy::allkeys_lru, 5, 10, 1);
+    EXPECT_TRUE(evict());
+    EXPECT_LE(store_->used_bytes(), limit_ - 200'000);
+    EXPECT_EQ(pages(), kValues * kPages);
+}
+
 TEST_F(StorePages, AreMarkedInTheManifestBeforeTheyCome) {
     const auto version = [&] { return load_manifest(posix_disk(), directory_)->version; };
     Store::Options options;

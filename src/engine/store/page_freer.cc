@@ -14,7 +14,7 @@ constexpr int64_t kPostponedMs = 10'000;
 
 }  // namespace
 
-/// Retries later after a read error. Eviction doesn't wait for these pages, since the error may last.
+/// Retries later after a read error.
 void PageFreer::postpone(CondemnedValue condemned, int64_t now_ms) {
     condemned.next = 0;
     condemned.has_unread = false;
@@ -63,13 +63,20 @@ Result<std::optional<PageOwner>> PageFreer::read_mark(const CondemnedValue& cond
     return owner;
 }
 
-/// Removes one record of a space of pages, wherever it is: `cold` gets the addresses at which it may be.
-void PageFreer::free_page(const CondemnedValue& from, PageNumber number, std::vector<ColdPage>& cold) {
+std::unique_lock<ShardLock> PageFreer::lock_slot(SlotId slot, bool may_wait) {
+    ShardLock& lock = index_.shards[shard_of(slot)].lock;
+    return may_wait ? std::unique_lock(lock) : std::unique_lock(lock, std::try_to_lock);
+}
+
+/// Removes one record of a space of pages if it is in memory. Otherwise the step gets the addresses at which
+/// it may be.
+void PageFreer::free_page(WriteBatch& batch, const CondemnedValue& from, PageNumber number, Step& step) {
     const PageName name(from.owner.collection, number);
-    const KeyRef key = name.ref(from.slot, index_.hash_seed);
+    const KeyRef key = name.ref(step.slot, index_.hash_seed);
+    std::vector<ColdPage>& cold = step.cold;
     Record* resident = nullptr;
     const size_t before = cold.size();
-    index_.space(from.db)->tables[from.slot].match(key.hash, [&](IndexEntry entry, HashIndex::Place) {
+    index_.space(from.db)->tables[step.slot].match(key.hash, [&](IndexEntry entry, HashIndex::Place) {
         if (entry.is_cold())
             cold.push_back({number, entry.address()});
         else if (entry.record()->key() == key.bytes)
@@ -81,37 +88,63 @@ void PageFreer::free_page(const CondemnedValue& from, PageNumber number, std::ve
             cold.push_back({number, found.address});
         // The start may have failed to rebuild this page. Its deltas then count until a tombstone follows.
         if (checkpointer_.has_lost_pages() && cold.size() == before)
-            records_.log_tombstone(batch_, from.db, key);
+            records_.log_tombstone(batch, from.db, key);
         return;
     }
     cold.resize(before);
-    records_.erase(batch_, from.db, key, resident, RecordStore::Removal::deleted);
+    records_.erase(batch, from.db, key, resident, RecordStore::Removal::deleted);
+}
+
+/// Erases some pages from `first` on. After the last page it erases the record that condemned them.
+PageFreer::Step PageFreer::erase_resident(WriteBatch& batch, const CondemnedValue& from, PageNumber first,
+                                          bool may_wait, int64_t now_ms) {
+    const bool pages_left = first < from.owner.bound;
+    Step step{.slot = from.slot, .end = pages_left ? std::min(from.owner.bound, first + kPagesPerHold) : 0};
+    if (pages_left && records_.has_moved_pages()) {
+        const auto guard = lock_slot(from.slot, may_wait);
+        if (!guard) return {.outcome = Step::Outcome::busy};
+        step.slot =
+            records_.home_of_pages({static_cast<DbId>(from.db), from.slot}, from.owner.collection).slot;
+    }
+    const auto guard = lock_slot(step.slot, may_wait);
+    if (!guard) return {.outcome = Step::Outcome::busy};
+    if (!index_.exists(from.db, step.slot) &&
+        (index_.space(from.db) == nullptr || !index_.has_table_run(from.db, step.slot)))
+        return {.outcome = Step::Outcome::flushed};
+    records_.begin(batch, now_ms);
+    for (PageNumber number = first; number < step.end; ++number) free_page(batch, from, number, step);
+    if (!pages_left && !from.has_unread) {
+        free_page(batch, from, PageName::kHome, step);
+        free_page(batch, from, PageName::kCondemned, step);
+    }
+    records_.commit(batch);
+    return step;
 }
 
 /// Reads the cold entries to learn their names, and erases those of the pages. Returns false if compaction or
 /// a merge has just moved one, so that it must be looked up again.
-bool PageFreer::free_cold_pages(CondemnedValue& from, const std::vector<ColdPage>& cold, int64_t now_ms) {
+bool PageFreer::free_cold_pages(CondemnedValue& from, const Step& step, int64_t now_ms) {
     std::vector<StoredRecord> found;
     std::vector<LogAddress> addresses;
     std::vector<ColdPage> unread;
-    for (const ColdPage& page : cold) {
+    for (const ColdPage& page : step.cold) {
         const PageName name(from.owner.collection, page.number);
-        auto stored = records_.read(from.db, name.ref(from.slot, index_.hash_seed), page.address);
+        auto stored = records_.read(from.db, name.ref(step.slot, index_.hash_seed), page.address);
         from.has_unread |= !stored && stored.error().kind == ErrorKind::io;
         if (!stored && stored.error().kind == ErrorKind::corrupt) unread.push_back(page);
         if (!stored || stored->key != name.bytes()) continue;
         found.push_back(std::move(*stored));
         addresses.push_back(page.address);
     }
-    const std::lock_guard guard(index_.shards[shard_of(from.slot)].lock);
+    const std::lock_guard guard(index_.shards[shard_of(step.slot)].lock);
     records_.begin(batch_, now_ms);
     bool all_there = std::ranges::all_of(unread, [&](const ColdPage& page) {  // damaged, or stale?
         const uint64_t hash =
-            PageName(from.owner.collection, page.number).ref(from.slot, index_.hash_seed).hash;
-        return !page.address.is_in_table() && records_.refers_to(from.db, from.slot, hash, page.address);
+            PageName(from.owner.collection, page.number).ref(step.slot, index_.hash_seed).hash;
+        return !page.address.is_in_table() && records_.refers_to(from.db, step.slot, hash, page.address);
     });
     for (size_t i = 0; i < found.size(); ++i) {
-        const KeyRef key{found[i].key, hash64(found[i].key, index_.hash_seed), from.slot};
+        const KeyRef key{found[i].key, hash64(found[i].key, index_.hash_seed), step.slot};
         all_there &=
             records_.erase_cold(batch_, from.db, key, addresses[i], found[i], RecordStore::Removal::deleted);
     }
@@ -119,10 +152,7 @@ bool PageFreer::free_cold_pages(CondemnedValue& from, const std::vector<ColdPage
     return all_there;
 }
 
-bool PageFreer::free_pages_step(int64_t now_ms) {
-    if (index_.free_flushed()) return true;
-    CondemnedValue next;
-    if (!take_condemned(next, now_ms)) return false;
+bool PageFreer::free_some(CondemnedValue next, int64_t now_ms) {
     if (index_.log_is_full()) {
         index_.condemned.add(next);
         return false;
@@ -140,37 +170,53 @@ bool PageFreer::free_pages_step(int64_t now_ms) {
         next.mark_hash.reset();
     }
     const bool pages_left = next.next < next.owner.bound;
-    const PageNumber end = pages_left ? std::min(next.owner.bound, next.next + kPagesPerHold) : 0;
-    const SlotId slot_of_key = next.slot;
-    if (pages_left && records_.has_moved_pages()) {
-        const std::lock_guard guard(index_.shards[shard_of(slot_of_key)].lock);
-        next.slot =
-            records_.home_of_pages({static_cast<DbId>(next.db), slot_of_key}, next.owner.collection).slot;
-    }
-    std::vector<ColdPage> cold;
-    {
-        const std::lock_guard guard(index_.shards[shard_of(next.slot)].lock);
-        if (!index_.exists(next.db, next.slot) &&
-            (index_.space(next.db) == nullptr || !index_.has_table_run(next.db, next.slot)))
-            return true;  // flushed
-        records_.begin(batch_, now_ms);
-        for (PageNumber number = next.next; number < end; ++number) free_page(next, number, cold);
-        // The record that condemned the pages is freed last.
-        if (!pages_left && !next.has_unread) {
-            free_page(next, PageName::kHome, cold);
-            free_page(next, PageName::kCondemned, cold);
-        }
-        records_.commit(batch_);
-    }
-    const bool moved = !cold.empty() && !free_cold_pages(next, cold, now_ms);
-    next.slot = slot_of_key;
+    const Step step = erase_resident(batch_, next, next.next, /*may_wait=*/true, now_ms);
+    if (step.outcome == Step::Outcome::flushed) return true;
+    const bool moved = !step.cold.empty() && !free_cold_pages(next, step, now_ms);
     if (!pages_left && !moved) {
         if (next.has_unread) postpone(next, now_ms);
         return true;
     }
-    if (!moved) next.next = end;
+    if (!moved) next.next = step.end;
     index_.condemned.add(next);
     return true;
+}
+
+bool PageFreer::free_some_resident(WriteBatch& batch, CondemnedValue next, int64_t now_ms) {
+    const PageNumber first = next.first_unswept();
+    const bool pages_left = first < next.owner.bound, has_skipped_pages = next.next < first;
+    // The record that condemned the pages must outlast them.
+    if (pages_left || (!has_skipped_pages && !next.has_unread)) {
+        const Step step = erase_resident(batch, next, first, /*may_wait=*/false, now_ms);
+        if (step.outcome == Step::Outcome::busy) {
+            index_.condemned.defer(next);
+            return false;
+        }
+        if (step.outcome == Step::Outcome::flushed || (!pages_left && step.cold.empty())) return true;
+        if (pages_left) next.swept = step.end;
+        if (!has_skipped_pages && step.cold.empty()) next.next = step.end;
+    }
+    next.needs_disk = !pages_left;
+    index_.condemned.add(next);
+    return true;
+}
+
+bool PageFreer::free_pages_step(int64_t now_ms) {
+    if (index_.free_flushed()) return true;
+    CondemnedValue next;
+    if (!take_condemned(next, now_ms)) return false;
+    const bool has_freed = free_some(next, now_ms);
+    index_.condemned.end_step(next);
+    return has_freed;
+}
+
+bool PageFreer::free_resident_step(WriteBatch& batch, int64_t now_ms) {
+    CondemnedValue next;
+    if (!index_.condemned.is_freeing() || index_.log_is_full() || !index_.condemned.take_in_memory(next))
+        return false;
+    const bool has_freed = free_some_resident(batch, next, now_ms);
+    index_.condemned.end_step(next);
+    return has_freed;
 }
 
 }  // namespace torc

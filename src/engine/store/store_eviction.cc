@@ -23,6 +23,9 @@ constexpr unsigned kFruitlessRounds = 64, kBusyRounds = 4;
 // sizes.
 constexpr unsigned kWeightedRounds = 4;
 constexpr unsigned kBucketsPerRound = 16;
+// Large values leave a shard with about one key. Such a key is compared with the records of so many further
+// shards before it is deleted.
+constexpr unsigned kShardsForRareKey = 16;
 // A round among few keys goes through several slots, so it prefetches a bucket of this many.
 constexpr unsigned kSlotsAhead = 4;
 // Shards whose keys another node deletes are sampled so many times less often. Each of their rounds finds
@@ -64,6 +67,12 @@ unsigned draw_slot(std::span<const HashIndex> slots, bool is_even, Rng& rng) {
     return drawn;
 }
 
+/// Of a key's record and its pages.
+uint64_t estimated_bytes(const Record& record) {
+    const auto owner = page_owner(record.type(), record.value());
+    return record.value_size() + (owner ? owner->bound * kTypicalPageBytes : 0);
+}
+
 bool is_position_name(std::string_view name) {
     return name.size() == PageName::kBytes && load_le<uint64_t>(name.data()) == kPositionCollection;
 }
@@ -76,7 +85,7 @@ bool is_home_record(const Record& record) {
 /// Reads a key of the shard into RAM as the least used of all. Returns its record's size, or 0 if it stays on
 /// disk.
 size_t recall_one(RecordStore& store, DbId db, ShardId shard, LogAddress address, int64_t now_ms,
-                  WorthMemory is_worth, std::vector<EvictionPool::Candidate>& recalled) {
+                  WorthMemory is_worth, std::vector<VictimPool::Candidate>& recalled) {
     const auto stored = store.read(address);
     if (!stored || stored->value_damaged || stored->db != db || shard_of(stored->slot) != shard) return 0;
     if (is_worth != nullptr && !is_worth(stored->type, stored->value)) return 0;
@@ -87,15 +96,15 @@ size_t recall_one(RecordStore& store, DbId db, ShardId shard, LogAddress address
     record->set_pinned(false);
     store.set_idle_seconds(record, kRecalledIdleSeconds, now_ms);
     store.set_frequency(record, 0, now_ms);
-    recalled.push_back({record->access(), key.hash, key.slot, db});
+    recalled.push_back({.hash = key.hash, .slot = key.slot, .db = db, .access = record->access()});
     return record->allocated_size();
 }
 
 }  // namespace
 
 StoreEviction::StoreEviction(StoreIndex& index, RecordStore& records, const Checkpointer& checkpointer,
-                             uint64_t seed)
-    : index_(index), records_(records), checkpointer_(checkpointer) {
+                             PageFreer& page_freer, uint64_t seed)
+    : index_(index), records_(records), checkpointer_(checkpointer), page_freer_(page_freer) {
     for (Context& context : contexts_) context.rng = Rng(seed++);
 }
 
@@ -128,8 +137,9 @@ uint64_t StoreEviction::weight_of(Sampled kind, ShardSampler::Part at, const Pre
     const int64_t records = is_cold ? part.keys.get() - part.resident.get() : part.resident.get();
     if (records <= 0) return 0;
     if (pressure.choice != nullptr && !pressure.choice->may_take_of(at.shard))
-        return is_cold || !index_.logging() ? 0
-                                            : (static_cast<uint64_t>(records) - 1) / kRarerIfOnlyUnloaded + 1;
+        return is_cold || kind == Sampled::own_keys || !index_.logging()
+                   ? 0
+                   : (static_cast<uint64_t>(records) - 1) / kRarerIfOnlyUnloaded + 1;
     return std::min(static_cast<uint64_t>(records),
                     pressure.only_volatile() ? part.keys_with_ttl() : UINT64_MAX);
 }
@@ -137,7 +147,7 @@ uint64_t StoreEviction::weight_of(Sampled kind, ShardSampler::Part at, const Pre
 std::optional<ShardSampler::Part> StoreEviction::draw_part(Sampled kind, const Pressure& pressure) {
     ShardSampler& sampler = pressure.context.samplers[std::to_underlying(kind)];
     const bool is_cold = kind == Sampled::cold_keys;
-    if (!sampler.is_stale(pressure.now_ms, is_cold ? kShards : 0)) {
+    if (!sampler.is_stale(pressure.now_ms, is_cold || kind == Sampled::own_keys ? kShards : 0)) {
         if (!sampler.empty()) {
             const ShardSampler::Part drawn = sampler.draw(pressure.context.rng, pressure.is_even);
             if (weight_of(kind, drawn, pressure) != 0) return drawn;
@@ -159,8 +169,12 @@ std::optional<ShardSampler::Part> StoreEviction::draw_part(Sampled kind, const P
 
 std::optional<ShardSampler::Part> StoreEviction::pick_part(Pressure& pressure) {
     // A deletion takes the pages of a large value with its key; a choice may want them unloaded instead.
-    if (pressure.policy != MaxmemoryPolicy::noeviction && (pressure.choice == nullptr || !index_.logging()))
-        return draw_part(Sampled::keys, pressure);
+    if (pressure.policy != MaxmemoryPolicy::noeviction && (pressure.choice == nullptr || !index_.logging())) {
+        const auto drawn = draw_part(Sampled::keys, pressure);
+        // What is left then are pages whose keys are only on disk, as a start can leave them.
+        const bool unloads_pages = !drawn && index_.logging() && !pressure.only_volatile();
+        return unloads_pages ? draw_part(Sampled::pages, pressure) : drawn;
+    }
     Sampled first = Sampled::keys, second = Sampled::pages;
     if (pressure.context.rng.one_in(kRoundsForPages)) std::swap(first, second);
     // Finding no record of a kind takes a walk over all shards, so that kind comes last from then on.
@@ -183,7 +197,7 @@ bool StoreEviction::clean_for_unloading(const SlotIndex& w, Record* record, Pres
 }
 
 /// What may become of a resident record of the slot, whose shard is locked.
-EvictionChoice::Verdict StoreEviction::judge(const Pressure& pressure, SlotId slot,
+EvictionChoice::Verdict StoreEviction::judge(const Pressure& pressure, SpaceId db, SlotId slot,
                                              const Record& record) const {
     using Fate = EvictionChoice::Fate;
     // The position of a consensus group is pinned for good. Waiting for it would never refuse a write.
@@ -193,6 +207,7 @@ EvictionChoice::Verdict StoreEviction::judge(const Pressure& pressure, SlotId sl
     if (record.pinned() || record.pending()) return {Fate::busy, kNoExpiry};
     if (pressure.policy == MaxmemoryPolicy::noeviction) return {Fate::unloads, record.expire_at_ms()};
     if (pressure.choice == nullptr) {
+        if (holds_pages(db)) return {Fate::unloads, kNoExpiry};
         const int64_t ttl_at_ms = key_ttl_at_ms(record);
         return {pressure.only_volatile() && ttl_at_ms == kNoExpiry ? Fate::stays : Fate::goes, ttl_at_ms};
     }
@@ -206,9 +221,13 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
     DbSpace* const s = index_.space(db);
     if (s == nullptr) return;
     const unsigned wanted = pressure.context.samples;
+    const ShardCounts& part = s->parts[shard];
+    const bool has_few = (pressure.only_volatile() ? part.keys_with_ttl() : part.resident.count()) < wanted;
+    // On a cluster, tombstones may fill up a shard that has few keys.
+    const uint64_t large_bytes = index_.maxmemory.load(std::memory_order_relaxed) / kShards / wanted;
     unsigned seen = 0;
     auto offer = [&](Record* record, SlotId slot) {
-        const EvictionChoice::Verdict verdict = judge(pressure, slot, *record);
+        const EvictionChoice::Verdict verdict = judge(pressure, db, slot, *record);
         pressure.busy |= verdict.fate == Fate::busy;
         if (verdict.fate == Fate::busy && pressure.choice != nullptr)
             ++seen;  // its neighbours will be busy too
@@ -219,13 +238,15 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
             return;
         }
         const uint64_t score = eviction_score(record, verdict, pressure.now_ms);
-        pressure.context.pool.offer({score, hash64(record->key(), index_.hash_seed), slot, db});
+        const bool is_rare =
+            verdict.fate == Fate::goes && (has_few || estimated_bytes(*record) > large_bytes);
+        pressure.context.pool.offer(
+            {score, hash64(record->key(), index_.hash_seed), slot, db, record->access(), is_rare});
     };
     if (pressure.only_volatile()) {
         // The wheel lists the keys with a TTL, and hashes with fields that expire. The more of those there
         // are, the more tries it takes to find a key that may be evicted.
         const ExpiryWheel* wheel = index_.shards[shard].wheel.get();
-        const ShardCounts& part = s->parts[shard];
         const uint64_t dilution =
             (wheel == nullptr ? 0 : wheel->size()) / std::max<uint64_t>(part.keys_with_ttl(), 1);
         const uint64_t tries = 2 * uint64_t{wanted} * std::clamp<uint64_t>(dilution, 1, kMaxDilution);
@@ -265,21 +286,44 @@ void StoreEviction::note_for_recall(const Pressure& pressure) {
         pressure.context.recall.parts.emplace_back(static_cast<DbId>(drawn->db), drawn->shard);
 }
 
-/// One round of sampling. Returns false when no shard holds anything that the policy evicts.
-bool StoreEviction::sample_some_part(Pressure& pressure) {
-    const auto picked = pick_part(pressure);
-    if (!picked) return false;
-    const auto [db, shard] = *picked;
-    const std::unique_lock guard(index_.shards[shard].lock, std::try_to_lock);
+void StoreEviction::try_to_sample(ShardSampler::Part part, Pressure& pressure) {
+    const std::unique_lock guard(index_.shards[part.shard].lock, std::try_to_lock);
     pressure.busy |= !guard.owns_lock();
-    if (!guard.owns_lock() || index_.space(db) == nullptr) return true;
-    sample(db, shard, pressure);
-    note_for_recall(pressure);
+    if (guard.owns_lock()) sample(part.db, part.shard, pressure);
+}
+
+void StoreEviction::sample_parts(Sampled kind, unsigned count, Pressure& pressure) {
+    for (unsigned i = 0; i < count; ++i) {
+        const auto drawn = draw_part(kind, pressure);
+        if (!drawn) return;
+        try_to_sample(*drawn, pressure);
+    }
+}
+
+/// One round of sampling. Returns false when no shard holds anything that the policy evicts.
+bool StoreEviction::sample_round(Pressure& pressure) {
+    const auto sampled = pick_part(pressure);
+    if (!sampled) return false;
+    try_to_sample(*sampled, pressure);
+    const DbSpace* const space = index_.space(sampled->db);
+    if (space == nullptr) return true;
+    if (!holds_pages(sampled->db)) note_for_recall(pressure);
     // A poor choice costs only a read if nothing is deleted, and among cold entries each sample is expensive.
-    const ShardCounts& part = index_.space(db)->parts[shard];
+    const ShardCounts& part = space->parts[sampled->shard];
     pressure.context.has_second_victim =
         pressure.policy == MaxmemoryPolicy::noeviction && part.keys.get() > 2 * part.resident.get();
     return true;
+}
+
+bool StoreEviction::take_from_pool(Pressure& pressure, VictimPool::Candidate& candidate) {
+    VictimPool& pool = pressure.context.pool;
+    if (!pool.take(candidate)) return false;
+    if (!candidate.is_rare) return true;
+    pool.offer(candidate);
+    sample_parts(Sampled::own_keys, kShardsForRareKey, pressure);
+    if (pressure.choice != nullptr && index_.logging())
+        sample_parts(Sampled::pages, kShardsForRareKey, pressure);
+    return pool.take(candidate);
 }
 
 /// The resident record that was sampled; null when it's gone.
@@ -309,7 +353,7 @@ bool StoreEviction::begin_rest(const StoreStats& stats, int64_t now_ms) {
 }
 
 /// Unloads or deletes the candidate, whose shard is locked. Returns false if it stays for now.
-bool StoreEviction::evict_candidate(WriteBatch& batch, const EvictionPool::Candidate& candidate,
+bool StoreEviction::evict_candidate(WriteBatch& batch, const VictimPool::Candidate& candidate,
                                     bool is_recalled, Pressure& pressure, const OnEvicted& on_evicted) {
     using Fate = EvictionChoice::Fate;
     if (!index_.exists(candidate.db, candidate.slot)) return false;
@@ -317,10 +361,10 @@ bool StoreEviction::evict_candidate(WriteBatch& batch, const EvictionPool::Candi
     HashIndex::Place place = nullptr;
     Record* const victim = find_candidate(w, candidate.hash, place);
     // It may have gone, or be needed, since it was chosen.
-    if (victim == nullptr || (is_recalled && victim->access() != candidate.score)) return false;
-    const Fate fate = judge(pressure, candidate.slot, *victim).fate;
+    if (victim == nullptr || victim->access() != candidate.access) return false;
+    const Fate fate = judge(pressure, candidate.db, candidate.slot, *victim).fate;
     if (fate == Fate::unloads || (is_recalled && fate == Fate::stays && index_.logging())) {
-        if (victim->dirty() && clean_for_unloading(w, victim, pressure)) ++pressure.handled;
+        if (victim->dirty() && clean_for_unloading(w, victim, pressure)) --pressure.budget;
         if (!index_.may_unload(victim)) return false;
         index_.unload(w, victim, place);
         return true;
@@ -337,6 +381,21 @@ bool StoreEviction::evict_candidate(WriteBatch& batch, const EvictionPool::Candi
                    RecordStore::Removal::evicted);
     records_.commit(batch);
     return true;
+}
+
+/// As evict_candidate(), unless the shard is busy.
+bool StoreEviction::try_to_evict(WriteBatch& batch, const VictimPool::Candidate& candidate, bool is_recalled,
+                                 Pressure& pressure, const OnEvicted& on_evicted) {
+    StoreShard& shard = index_.shards[shard_of(candidate.slot)];
+    const std::unique_lock home(shard.lock, std::try_to_lock);
+    pressure.busy |= !home.owns_lock();
+    if (!home.owns_lock()) return false;
+    // Freed bytes count at once. In the shard's own tally they would cancel out against new records, and the
+    // caller would take the step for fruitless.
+    const int64_t unreported = std::exchange(shard.unreported, 0);
+    const bool has_gone = evict_candidate(batch, candidate, is_recalled, pressure, on_evicted);
+    index_.used.fetch_add(std::exchange(shard.unreported, unreported), std::memory_order_relaxed);
+    return has_gone;
 }
 
 void StoreEviction::set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsigned samples) {
@@ -379,13 +438,26 @@ StoreEviction::Context* StoreEviction::lock_context(uint64_t bound) {
     return &context;
 }
 
+/// Frees the pages of deleted values first, those of the last victim among them. Returns true if that isn't
+/// enough, and some of the budget is left.
+bool StoreEviction::needs_victim(WriteBatch& batch, int64_t now_ms, const EvictionChoice* choice,
+                                 unsigned& budget) {
+    for (; budget != 0; --budget) {
+        const uint64_t allowed = index_.maxmemory.load(std::memory_order_relaxed) +
+                                 (choice == nullptr ? 0 : choice->promised_bytes());
+        if (records_.used_bytes() <= allowed) return false;
+        if (page_freer_.free_resident_step(batch, now_ms)) continue;
+        // Another thread may be freeing a value, or hold its shard.
+        const uint64_t freed_soon = index_.condemned.bytes_in_memory();
+        return records_.used_bytes() > allowed + freed_soon;
+    }
+    return false;
+}
+
 bool StoreEviction::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
                                const OnEvicted& on_evicted, EvictionChoice* choice) {
     const uint64_t bound = index_.maxmemory.load(std::memory_order_relaxed);
-    const auto above = [&] {
-        return records_.used_bytes() > bound + (choice == nullptr ? 0 : choice->promised_bytes());
-    };
-    if (bound == 0 || !above()) return true;
+    if (bound == 0 || !needs_victim(batch, now_ms, choice, budget)) return true;
     const MaxmemoryPolicy policy = index_.policy.load(std::memory_order_relaxed);
     const bool unloads = policy == MaxmemoryPolicy::noeviction;
     if (unloads && !index_.logging()) return false;
@@ -393,12 +465,14 @@ bool StoreEviction::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budge
     Context* const context = lock_context(bound);
     if (context == nullptr) return true;
     const std::lock_guard guard(context->mutex, std::adopt_lock);
-    Pressure pressure{
-        .context = *context, .policy = policy, .choice = unloads ? nullptr : choice, .now_ms = now_ms};
+    Pressure pressure{.context = *context,
+                      .policy = policy,
+                      .choice = unloads ? nullptr : choice,
+                      .now_ms = now_ms,
+                      .budget = budget};
 
     unsigned fruitless = 0;
-    while (above() && pressure.handled < budget) {
-        if (!unloads && index_.condemned.is_freeing()) return true;  // what was evicted is still being freed
+    while (needs_victim(batch, now_ms, choice, pressure.budget)) {
         const bool has_recalled = !context->recall.keys.empty();
         if (fruitless == kRoundsBeforeRest && !has_recalled && begin_rest(records_.stats(), now_ms))
             return rest_.has_room.load(std::memory_order_relaxed);
@@ -412,30 +486,25 @@ bool StoreEviction::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budge
         }
         if (index_.logging() && !unloads && !index_.log->has_room()) return true;
         if (!has_recalled) ++fruitless;
-        if (fruitless == kWeightedRounds) std::ranges::for_each(context->samplers, &ShardSampler::invalidate);
+        if (fruitless == kWeightedRounds && !pressure.busy)
+            std::ranges::for_each(context->samplers, &ShardSampler::invalidate);
         pressure.is_even = fruitless > kWeightedRounds && fruitless % 2 == 1 && !pressure.busy;
-        EvictionPool::Candidate candidate;
+        VictimPool::Candidate candidate;
         if (has_recalled) {
             candidate = context->recall.keys.back();
             context->recall.keys.pop_back();
-        } else if (!std::exchange(context->has_second_victim, false) && !sample_some_part(pressure)) {
+        } else if (!std::exchange(context->has_second_victim, false) && !sample_round(pressure)) {
             begin_rest(records_.stats(), now_ms);
             return false;
-        } else if (!context->pool.take(candidate)) {
+        } else if (!take_from_pool(pressure, candidate)) {
             continue;
         }
-        StoreShard& shard = index_.shards[shard_of(candidate.slot)];
-        const std::unique_lock home(shard.lock, std::try_to_lock);
-        pressure.busy |= !home.owns_lock();
-        if (!home.owns_lock()) continue;
-        // Freed bytes count at once. In the shard's own tally they would cancel out against new records, and
-        // the caller would take the step for fruitless.
-        const int64_t unreported = std::exchange(shard.unreported, 0);
-        if (evict_candidate(batch, candidate, has_recalled, pressure, on_evicted)) {
-            ++pressure.handled;
-            fruitless = 0;
-        }
-        index_.used.fetch_add(std::exchange(shard.unreported, unreported), std::memory_order_relaxed);
+        // One large value is enough to call in all threads, and each of them would delete another.
+        if (candidate.is_rare && context != contexts_.data() && records_.used_bytes() <= bound + bound / 4)
+            return true;
+        if (!try_to_evict(batch, candidate, has_recalled, pressure, on_evicted)) continue;
+        pressure.budget -= std::min(pressure.budget, 1U);
+        fruitless = 0;
     }
     return true;
 }
@@ -459,7 +528,7 @@ void StoreEviction::recall_for_eviction(int64_t now_ms, WorthMemory is_worth,
     Rng rng(contexts_[0].rng.next());
     evicting.unlock();
 
-    std::vector<EvictionPool::Candidate> keys;
+    std::vector<VictimPool::Candidate> keys;
     size_t reads = 0, bytes = 0;
     for (; !notes.empty() && reads < max_reads && bytes <= index_.maxmemory.load() / 32; notes.pop_back()) {
         const auto [db, shard] = notes.back();

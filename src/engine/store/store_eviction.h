@@ -3,7 +3,7 @@
 // noeviction with a log: the entry becomes the record's address; nothing is lost, so nothing is asked but
 // that the record has been handed to write(). allkeys-* and volatile-* delete as a cache does; on a cluster
 // an EvictionChoice says which of the two, and deletes. All take samples into the pool and then its best
-// candidates, each looked up again under its shard's lock.
+// candidates, each looked up again under its shard's lock. The pages of deleted values go before any of them.
 //
 // One evicting thread is usually enough. When writers outrun it, others join it, each with a pool of its own.
 //
@@ -19,13 +19,16 @@
 #include "engine/index/eviction.h"
 #include "engine/index/eviction_choice.h"
 #include "engine/index/shard_sampler.h"
+#include "engine/index/victim_pool.h"
 #include "engine/store/checkpointer.h"
+#include "engine/store/page_freer.h"
 
 namespace torc {
 
 class StoreEviction {
   public:
-    StoreEviction(StoreIndex& index, RecordStore& records, const Checkpointer& checkpointer, uint64_t seed);
+    StoreEviction(StoreIndex& index, RecordStore& records, const Checkpointer& checkpointer,
+                  PageFreer& page_freer, uint64_t seed);
 
     void set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsigned samples);
     bool eviction_rests(int64_t now_ms) const;
@@ -38,21 +41,22 @@ class StoreEviction {
   private:
     struct Recall {
         std::vector<std::pair<DbId, ShardId>> parts;  // drawn for their keys on disk
-        std::vector<EvictionPool::Candidate> keys;    // in RAM now; `score` is their access clock
+        std::vector<VictimPool::Candidate> keys;      // in RAM now
         size_t evicted = 0;                           // of those, since the last recall
     };
     /// The state of one evicting thread, which holds the mutex.
     struct alignas(64) Context {
         std::mutex mutex;
         unsigned samples = 5;
-        std::array<ShardSampler, 3> samplers;  // by Sampled
-        EvictionPool pool;
+        std::array<ShardSampler, 4> samplers;  // by Sampled
+        VictimPool pool;
         bool has_second_victim = false;  // the pool may give another without a new sample
         Recall recall;                   // only the first context has any
         WriteBatch batch;
         Rng rng{0};
     };
-    enum class Sampled : uint8_t { keys, pages, cold_keys };
+    /// `own_keys` leaves out the shards whose keys another node deletes.
+    enum class Sampled : uint8_t { keys, pages, cold_keys, own_keys };
     /// One evict_step(): by what it goes, and what stood in its way.
     struct Pressure {
         Context& context;
@@ -61,7 +65,7 @@ class StoreEviction {
         int64_t now_ms = 0;
         bool unwritten = false;  // something can't be unloaded before the log is written
         bool busy = false;       // something was locked by others, or is on its way
-        unsigned handled = 0;    // records that went, or were logged so that they can
+        unsigned budget = 0;     // of records that may go, or be logged so that they can
         bool is_even = false;    // shards and slots are sampled regardless of their sizes
         std::optional<Sampled> exhausted = std::nullopt;  // no shard had records of this kind
 
@@ -80,19 +84,27 @@ class StoreEviction {
     std::optional<ShardSampler::Part> draw_part(Sampled kind, const Pressure& pressure);
     std::optional<ShardSampler::Part> pick_part(Pressure& pressure);
     bool clean_for_unloading(const SlotIndex& w, Record* record, Pressure& pressure);
-    EvictionChoice::Verdict judge(const Pressure& pressure, SlotId slot, const Record& record) const;
+    EvictionChoice::Verdict judge(const Pressure& pressure, SpaceId db, SlotId slot,
+                                  const Record& record) const;
     void sample(SpaceId db, ShardId shard, Pressure& pressure);
     void note_for_recall(const Pressure& pressure);
-    bool sample_some_part(Pressure& pressure);
+    void try_to_sample(ShardSampler::Part part, Pressure& pressure);
+    void sample_parts(Sampled kind, unsigned count, Pressure& pressure);
+    bool needs_victim(WriteBatch& batch, int64_t now_ms, const EvictionChoice* choice, unsigned& budget);
+    bool sample_round(Pressure& pressure);
+    bool take_from_pool(Pressure& pressure, VictimPool::Candidate& candidate);
     Record* find_candidate(const SlotIndex& w, uint64_t hash, HashIndex::Place& place) const;
     Context* lock_context(uint64_t bound);
     bool begin_rest(const StoreStats& stats, int64_t now_ms);
-    bool evict_candidate(WriteBatch& batch, const EvictionPool::Candidate& candidate, bool is_recalled,
+    bool evict_candidate(WriteBatch& batch, const VictimPool::Candidate& candidate, bool is_recalled,
                          Pressure& pressure, const OnEvicted& on_evicted);
+    bool try_to_evict(WriteBatch& batch, const VictimPool::Candidate& candidate, bool is_recalled,
+                      Pressure& pressure, const OnEvicted& on_evicted);
 
     StoreIndex& index_;
     RecordStore& records_;
     const Checkpointer& checkpointer_;
+    PageFreer& page_freer_;
     Rest rest_;
     std::array<Context, 16> contexts_;
 };

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/random/rng.h"
+#include "engine/index/victim_pool.h"
 
 namespace torc {
 namespace {
@@ -46,8 +47,8 @@ TEST(Eviction, LfuGrowsLogarithmically) {
     EXPECT_EQ(lfu_increment(0, 10, UINT64_MAX - 1), 1u);  // below the initial value every use counts
 }
 
-TEST(EvictionPool, GivesTheBestFirst) {
-    EvictionPool pool;
+TEST(VictimPool, GivesTheBestFirst) {
+    VictimPool pool;
     Rng rng(7);
     std::vector<uint64_t> scores;
     for (uint64_t i = 0; i < 200; ++i) {
@@ -57,7 +58,7 @@ TEST(EvictionPool, GivesTheBestFirst) {
     }
     std::ranges::sort(scores, std::greater());
     EXPECT_EQ(pool.size(), 16u);
-    EvictionPool::Candidate candidate;
+    VictimPool::Candidate candidate;
     for (int i = 0; i < 16; ++i) {
         ASSERT_TRUE(pool.take(candidate));
         EXPECT_EQ(candidate.score, scores[i]);
@@ -65,11 +66,16 @@ TEST(EvictionPool, GivesTheBestFirst) {
     EXPECT_FALSE(pool.take(candidate));
 }
 
-TEST(EvictionPool, HoldsAKeyOnce) {
-    EvictionPool pool;
+TEST(VictimPool, HoldsAKeyOnce) {
+    VictimPool pool;
     pool.offer({5, 42, 1, 0});
     pool.offer({9, 42, 1, 0});
     EXPECT_EQ(pool.size(), 1u);
+    pool.offer({7, 43, 1, 0});
+    pool.offer({2, 42, 1, 0});  // the key was used meanwhile
+    VictimPool::Candidate best;
+    ASSERT_TRUE(pool.take(best));
+    EXPECT_EQ(best.hash, 43u);
     pool.offer({9, 42, 1, 1});  // the same key in another database is another key
     EXPECT_EQ(pool.size(), 2u);
     pool.clear();

@@ -109,34 +109,51 @@ uint64_t Evictor::promised_bytes() const {
 
 /// The replica that is full first does all the evicting. It deletes only among its own shards, which
 /// therefore shrink, and it moves keys to disk that the others' deletions must read back. So a node whose own
-/// shards are small waits for up to a sixteenth of maxmemory longer, and the others get full first.
+/// shards are small waits for up to a sixteenth of maxmemory longer, and the others get full first. A large
+/// value fills all replicas at once, so the wait covers two average values. Without a log it grows further as the
+/// shards shrink, since a node that has run out of own keys refuses writes. It never exceeds a quarter of maxmemory.
 uint64_t Evictor::measure_allowance() {
     constexpr double kMinDeficit = 0.1, kFullDeficit = 0.3;  // of its own shards' mean size against that of all
     const Store& store = *worker_.node.store;
     if (!worker_.node.evicts() || worker_.node.loading.load() || store.maxmemory() == 0 ||
         store.used_bytes() < store.maxmemory() / 2)
         return 0;
-    double keys = 0, shards = 0, own_keys = 0, own_shards = 0;
+    double keys = 0, shards = 0, own_keys = 0, own_shards = 0, all_keys = 0, bytes = 0;
     for (ShardId shard = 0; shard < kShards; ++shard) {
         if (!plans_.plan(shard).self_owns()) continue;
         const ShardCells& cells = worker_.node.cluster->cells[shard];
         const auto here = static_cast<double>((spares_what_stays() ? cells.with_expiry : cells.keys).load());
         keys += here;
+        all_keys += static_cast<double>(cells.keys.load());
+        bytes += static_cast<double>(cells.bytes.load() - cells.tombstone_bytes.load());
         ++shards;
         if (!evicts_leaderless(shard) && !evicts_linearizable(shard)) continue;
         own_keys += here;
         ++own_shards;
     }
-    if (own_shards == 0 || keys < shards) return 0;  // so few keys are uneven by chance
+    const auto limit = static_cast<double>(store.maxmemory());
+    // A few small keys are uneven by chance, and aren't what fills the memory.
+    if (own_shards == 0 || keys <= 0 || all_keys <= 0 || (keys < shards && bytes < limit / 4)) return 0;
     const double deficit = 1 - (own_keys / own_shards) / (keys / shards);
-    const double share = std::clamp((deficit - kMinDeficit) / (kFullDeficit - kMinDeficit), 0.0, 1.0);
-    return static_cast<uint64_t>(share * static_cast<double>(store.maxmemory()) / 16);
+    const double max_share = store.log_enabled() ? 1 : 4;
+    const double share = std::clamp((deficit - kMinDeficit) / (kFullDeficit - kMinDeficit), 0.0, max_share);
+    return static_cast<uint64_t>(std::min(share * std::max(2 * bytes / all_keys, limit / 16), limit / 4));
+}
+
+/// Among large values, each one that comes or goes changes the shares.
+bool Evictor::has_outdated_allowance() const {
+    constexpr uint64_t kNotableShare = 128;  // of maxmemory
+    const Store& store = *worker_.node.store;
+    const uint64_t used = store.used_bytes();
+    return store.maxmemory() != 0 &&
+           std::max(used, measured_bytes_) - std::min(used, measured_bytes_) > store.maxmemory() / kNotableShare;
 }
 
 void Evictor::run() {
     constexpr int64_t kMeasureEveryMs = 100;
-    if (std::abs(worker_.now_ms - measured_ms_) >= kMeasureEveryMs) {
+    if (std::abs(worker_.now_ms - measured_ms_) >= kMeasureEveryMs || has_outdated_allowance()) {
         measured_ms_ = worker_.now_ms;
+        measured_bytes_ = worker_.node.store->used_bytes();
         allowance_bytes_ = measure_allowance();
     }
     if (taken_.empty()) return;

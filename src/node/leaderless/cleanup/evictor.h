@@ -42,6 +42,7 @@ class Evictor final : public EvictionChoice {
 
   private:
     uint64_t measure_allowance();
+    bool has_outdated_allowance() const;
     bool evicts_leaderless(ShardId shard);
     bool evicts_linearizable(ShardId shard) const;
     bool evicts_key(ShardId shard, std::string_view name);
@@ -62,6 +63,7 @@ class Evictor final : public EvictionChoice {
     std::vector<Taken> taken_;
     uint64_t allowance_bytes_ = 0;  // above maxmemory, which other nodes are expected to free
     int64_t measured_ms_ = 0;
+    uint64_t measured_bytes_ = 0;  // that the store used then
 };
 
 }  // namespace torc

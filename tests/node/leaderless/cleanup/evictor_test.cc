@@ -275,6 +275,22 @@ TEST_F(Evictions, WithoutALogWhatIsNotOursStaysAndAWriteIsRefusedOnlyWhereItRuns
     EXPECT_EQ(sent_to(kB, BusKind::forward).size(), 1u);
 }
 
+TEST_F(Evictions, WithoutALogANodeWithFewOwnKeysLeavesEvictingToTheOthers) {
+    begin({kB, kC}, {"--appendonly", "no", "--save", ""});
+    std::vector<std::string> keys = keys_first_at(self, 5);
+    std::ranges::move(keys_first_at(kB, 600), std::back_inserter(keys));
+    write(keys);
+    const auto used = static_cast<int64_t>(node->core().store->used_bytes());
+    limit(0);
+    pass_ms(100);
+    limit(-used / 8);
+    pass_ms(100);
+    EXPECT_EQ(existing(keys), keys.size());
+    limit(-used / 3);
+    pass_ms(100);
+    EXPECT_EQ(existing(keys), keys.size() - 5);
+}
+
 TEST_F(Evictions, WithoutALogMemoryIsKeptByDeleting) {
     begin({}, {"--appendonly", "no", "--save", ""});
     limit(600 * 1024);
