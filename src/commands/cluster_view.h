@@ -219,8 +219,9 @@ class ClusterView {
     virtual Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) = 0;
     /// Takes a node out of the ring and the gossip. Refused while it owns shards and hasn't been drained.
     virtual Result<void> forget(NodeId node) = 0;
-    /// The node that is asked gives its shards away and leaves the ring.
-    virtual Result<void> drain() = 0;
+    /// The node that is asked gives its shards away and leaves the ring. Without `force` that waits while it
+    /// would take a majority away.
+    virtual Result<void> drain(bool force) = 0;
     /// An operator's word where no majority is left: out at once, and never again under this id.
     virtual Result<void> force_remove(NodeId node) = 0;
     /// Chooses whether one node coordinates all keys, so that commands may name any of them.

@@ -32,7 +32,7 @@ class ClusterFace final : public ClusterView {
     Result<void> sync_clock() override;
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override;
     Result<void> forget(NodeId node) override;
-    Result<void> drain() override;
+    Result<void> drain(bool force) override;
     Result<void> force_remove(NodeId node) override;
     Result<void> set_coordinators(Coordinators coordinators) override;
     Result<void> move_primary() override;

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <thread>
+#include <utility>
 
 #include "resp/reply_tree.h"
 #include "tools/command.h"
@@ -13,7 +14,7 @@ namespace {
 
 struct DrainOptions {
     std::string at = "127.0.0.1:6379", user;
-    bool only_finish = false;
+    bool only_finish = false, force = false;
     ServerOptions server;
 };
 
@@ -21,6 +22,7 @@ Result<DrainOptions> parse_drain_options(const std::vector<std::string>& argumen
     DrainOptions options;
     CommandLine line = torc_command_line();
     line.flag("--finish", options.only_finish);
+    line.flag("--force", options.force);
     line.option("--user", options.user);
     options.server.add_to(line);
     const auto operands = line.parse(arguments, 1);
@@ -50,35 +52,55 @@ void warn_of_retained_log(CommandPipe& pipe, const std::string& address) {
                address);
 }
 
+Result<void> ask_for_drain(CommandPipe& pipe, bool force) {
+    const auto reply = force ? pipe.call({"TORC.DRAIN", "FORCE"}) : pipe.call({"TORC.DRAIN"});
+    return reply ? Result<void>() : fail(reply.error());
+}
+
+/// Returns what the node is doing, or "" when it can be stopped.
+Result<std::string_view> drain_activity(CommandPipe& pipe, std::string_view place) {
+    if (place != "outside" && place != "waiting") {
+        const auto ring = pipe.call({"TORC.RING"});
+        if (!ring) return fail(ring.error());
+        return (*ring)["move"].items.empty() ? "the node waits to begin its move"
+                                             : "the node is moving its data to the other nodes";
+    }
+    const auto info = pipe.call({"INFO", "cluster"});
+    if (!info) return fail(info.error());
+    return info->text.contains("\nhints_pending:0\r")
+               ? ""
+               : "the node has left the ring and is delivering its remaining hints";
+}
+
 Result<void> drain_node(const DrainOptions& options) {
+    constexpr auto kPause = std::chrono::milliseconds(200);
+    constexpr unsigned kLooksUntilGivenUp = 25;
     const auto address = options.server.address(options.at);
     if (!address) return fail(address.error());
     auto server = connect_as(options.user, *address);
     if (!server) return fail(server.error());
     CommandPipe& pipe = *server;
-    std::string told;
-    for (bool asked = options.only_finish;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+    std::string_view told;
+    unsigned looks_at_member = 0;
+    for (bool asked = options.only_finish;; std::this_thread::sleep_for(kPause)) {
         const auto place = place_in_ring(pipe);
         if (!place) return fail(place.error());
-        const bool is_leaving = *place == "leaving" || *place == "outside";
-        if (options.only_finish && !is_leaving) return {};
-        if (*place == "member" && !asked) {
-            if (const auto drained = pipe.call({"TORC.DRAIN"}); !drained) return fail(drained.error());
+        if (options.only_finish && *place != "leaving" && *place != "outside") return {};
+        if (!asked && (*place == "member" || (options.force && *place == "leaving"))) {
+            if (auto begun = ask_for_drain(pipe, options.force); !begun) return begun;
             asked = true;
         }
-        const auto info = pipe.call({"INFO", "cluster"});
-        if (!info) return fail(info.error());
-        const bool has_rest = !info->text.contains("\nhints_pending:0\r");
-        const bool is_out = *place == "outside" || *place == "waiting";
-        const std::string now = !is_out ? "the node is moving its data to the other nodes"
-                                : has_rest
-                                    ? "the node has left the ring and is delivering its remaining hints"
-                                    : "the other nodes have all the data: the node can be stopped";
-        if (now != told) fmt::print("{}: {}\n", options.at, now);
-        told = now;
+        looks_at_member = *place == "member" ? looks_at_member + 1 : 0;
+        if (looks_at_member > kLooksUntilGivenUp)
+            return fail(ErrorKind::refused,
+                        "the node has given the drain up, and is still a member. See its log");
+        const auto activity = drain_activity(pipe, *place);
+        if (!activity) return fail(activity.error());
+        if (activity->empty()) break;
+        if (std::exchange(told, *activity) != *activity) fmt::print("{}: {}\n", options.at, told);
         (void)std::fflush(stdout);
-        if (is_out && !has_rest) break;
     }
+    fmt::print("{}: the other nodes have all the data: the node can be stopped\n", options.at);
     warn_of_retained_log(pipe, options.at);
     return {};
 }

@@ -49,7 +49,7 @@ class FakeCluster final : public ClusterView {
         return note(fmt::format("meet {} {} {}", host, port, bus_port));
     }
     Result<void> forget(NodeId node) override { return note(fmt::format("forget {}", node)); }
-    Result<void> drain() override { return note("drain"); }
+    Result<void> drain(bool force) override { return note(force ? "drain by force" : "drain"); }
     Result<void> force_remove(NodeId node) override { return note(fmt::format("force-remove {}", node)); }
     Result<void> set_coordinators(Coordinators coordinators) override {
         if (coordinators == Coordinators::automatic) return note("automatic");

@@ -1,8 +1,10 @@
-// TORC.PLAN shows which shards would move if a node joined, left or were replaced. It changes nothing.
+// TORC.PLAN shows which shards would move if a node joined, left or were replaced. It changes nothing,
+// and refuses what the change itself would refuse.
 #include <fmt/format.h>
 
 #include "cluster/ring/ring_preview.h"
 #include "commands/cluster/clustered.h"
+#include "commands/cluster/step_check.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/server/reply_field.h"
@@ -21,8 +23,12 @@ NodeId unknown_id(const RingState& ring) {
     return id;
 }
 
-void reply_plan(Call& call, const Result<RingState>& begun, NodeId newcomer) {
+void reply_plan(Call& call, const ClusterView& view, const Result<RingState>& begun, NodeId newcomer) {
     if (!begun) return call.reply.error("ERR " + begun.error().message);
+    const ClusterPicture picture = view.picture();
+    if (const std::string obstacle = obstacle_of_absence(view.ring(), *begun, presence_in(picture, newcomer));
+        !obstacle.empty())
+        return call.reply.error("ERR " + obstacle);
     const std::vector<ShareChange> changes = preview_move(*begun);
     uint64_t moved = 0;
     for (const ShareChange& change : changes) moved += change.gained;
@@ -56,13 +62,17 @@ void join(Call& call, ClusterView& view) {
     }
     if (call.args.size() > 3) newcomer.rack = call.args[3];
     if (call.args.size() > 4) newcomer.datacenter = call.args[4];
-    reply_plan(call, begin_join(ring, newcomer), newcomer.id);
+    reply_plan(call, view, begin_join(ring, newcomer), newcomer.id);
 }
 
 void leave(Call& call, ClusterView& view) {
     const auto node = parse_node_name(call.args[2]);
     if (!node) return call.reply.error(fmt::format("ERR Unknown node {}", call.args[2]));
-    reply_plan(call, begin_leave(view.ring(), *node), 0);
+    const RingState ring = view.ring();
+    const ClusterPicture picture = view.picture();
+    const RingStep step = drain_step(ring, *node, presence_in(picture));
+    const bool has_spare = step.kind == RingStep::Kind::replace;
+    reply_plan(call, view, has_spare ? begin_replace(ring, step.member, *node) : begin_leave(ring, *node), 0);
 }
 
 void replace(Call& call, ClusterView& view) {
@@ -72,7 +82,7 @@ void replace(Call& call, ClusterView& view) {
     if (replaced == nullptr) return call.reply.error(fmt::format("ERR Unknown node {}", call.args[2]));
     RingMember newcomer = *replaced;
     newcomer.id = unknown_id(ring);
-    reply_plan(call, begin_replace(ring, newcomer, *node), newcomer.id);
+    reply_plan(call, view, begin_replace(ring, newcomer, *node), newcomer.id);
 }
 
 void help(Call& call, ClusterView&) {

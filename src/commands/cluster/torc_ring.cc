@@ -12,6 +12,7 @@
 #include "commands/cluster/cluster_map.h"
 #include "commands/cluster/clustered.h"
 #include "commands/cluster/ring_change.h"
+#include "commands/cluster/step_check.h"
 #include "commands/cluster/torc_colocate.h"
 #include "commands/errors.h"
 #include "commands/families.h"
@@ -289,7 +290,14 @@ void members(Call& call, ClusterView& view) {
 }
 
 void drain(Call& call, ClusterView& view) {
-    reply_result(call, view.drain());
+    const bool force = call.args.size() == 2 && word_is(call.args[1], "force");
+    if (call.args.size() > 1 && !force) return call.reply.error(errors::kSyntax);
+    const ClusterPicture picture = view.picture();
+    const std::string obstacle = force ? "" : obstacle_to_drain(view.ring(), picture.self, presence_in(picture));
+    if (!obstacle.empty())
+        return call.reply.error(fmt::format(
+            "ERR This node can't be drained now: {}. Start or replace what is down first, or add FORCE", obstacle));
+    reply_result(call, view.drain(force));
 }
 
 void reply_report(Call& call, const RepairReport& report) {
@@ -387,7 +395,7 @@ constexpr CommandSpec kRingSubcommands[] = {
 };
 
 constexpr CommandSpec kCommands[] = {
-    {"torc.drain", 1, kSteering | kRunsOnNamedNode, kAdminSlow, {}, clustered<drain>},
+    {"torc.drain", -1, kSteering | kRunsOnNamedNode, kAdminSlow, {}, clustered<drain>},
     {"torc.members", 1, kStale | kRunsOnNamedNode, kCatSlow, {}, clustered<members>},
     {"torc.repair", -1, kSteering | kNoMulti, kAdminSlow, {}, clustered<repair>},
     {"torc.ring", -1, kStale, kCatSlow, {}, clustered<ring>, kRingSubcommands},

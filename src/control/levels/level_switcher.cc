@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "base/io/log.h"
+#include "cluster/paxos/majority_loss.h"
 #include "cluster/ring/level_steps.h"
 #include "cluster/wire/bus_features.h"
 #include "control/levels/admission_terms.h"
+#include "keyspace/cluster_state/replica_disks.h"
 
 namespace torc {
 namespace {
@@ -50,6 +52,16 @@ std::string_view name_of_switch(const RingState& ring) {
 /// Announced rules pause no commands, so the members may take longer to compare their copies.
 int64_t time_for_switch_ms(const RingState& ring) {
     return (ring.announces_rules() ? 3 : 1) * LevelSwitcher::kLongestSwitchMs;
+}
+
+/// For a step that all members are up for.
+bool relies_on_faulty_disk(const ClusterCore& cluster, const RingState& ring, const RingState& next) {
+    const auto topology = cluster.topology();
+    const ReplicaDisks disks(*topology, cluster);
+    const auto presence = [&](NodeId id) {
+        return disks.state_of(id) >= DiskState::full ? Presence::down : Presence::up;
+    };
+    return find_majority_loss(ring, next, presence).has_value();
 }
 
 std::unexpected<Error> unchanged(std::string_view why) {
@@ -251,8 +263,11 @@ std::optional<RingStep> LevelSwitcher::first_step(const RingState& ring, const L
     RingStep step = level_step(RingStep::Kind::begin_switch, ring);
     step.levels = wanted;
     if (change.kind == LevelChange::Kind::set_factor) {
-        if (const auto next = begin_factor_change(ring, change.replication_factor); !next)
-            return end_change(unchanged(next.error().message));
+        const auto next = begin_factor_change(ring, change.replication_factor);
+        if (!next) return end_change(unchanged(next.error().message));
+        if (relies_on_faulty_disk(cluster_, ring, *next))
+            return end_change(
+                unchanged("a member's disk is full or failing, and some keys would need it for a majority"));
         step.kind = RingStep::Kind::set_replication;
         step.replication_factor = change.replication_factor;
     } else if (change.kind == LevelChange::Kind::swap_databases) {

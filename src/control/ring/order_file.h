@@ -19,7 +19,7 @@ struct ClusterOrder {
     enum class Kind : uint8_t { drain = 1, forget = 2, force_remove = 3, reset = 4, set_coordinators = 5 };
 
     Kind kind = Kind::drain;
-    uint64_t argument = 0;    // a node's id, a value of Coordinators, or 1 for a hard reset
+    uint64_t argument = 0;    // a node's id, a value of Coordinators, or 1 for a hard reset or a forced drain
     uint64_t cluster_id = 0;  // of the ring for which it was given
     friend bool operator==(const ClusterOrder&, const ClusterOrder&) = default;
 };

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/io/log.h"
@@ -26,6 +27,12 @@ bool waits_for_lost_member(const ControlState& state, const RingState& ring) {
                       state.now_ms() - known->since_ms > kGiveUpJoinerMs &&
                       (ring.changes_factor() || !RingTable(ring).gained(member.id).empty());
            });
+}
+
+bool copies_shards(const RingState& ring) {
+    const RingTable table(ring);
+    return std::ranges::any_of(ring.members,
+                               [&](const RingMember& member) { return !table.gained(member.id).empty(); });
 }
 
 void log_switch_to_one(const RingState& ring) {
@@ -185,20 +192,72 @@ bool RingDriver::move_is_complete(const RingState& ring) const {
     return true;
 }
 
-/// One of the members sees to it that a move ends: finished when every gained shard is filled, aborted when
-/// the one who comes is gone.
+void RingDriver::drain(bool force) {
+    is_drain_forced_ = force || (draining_ && is_drain_forced_);
+    draining_ = true;
+}
+
+/// Returns false if the drain has to wait, or is given up.
+bool RingDriver::begin_drain() {
+    const RingState& ring = state_.ring();
+    const RingStep step =
+        drain_step(ring, cluster_.self, std::bind_front(&MajorityGuard::presence_of, &guard_));
+    const StepVerdict verdict = judge_step(ring, step, {});
+    // As when all nodes were drained at once. The order must not wait for a node that joins much later.
+    if (ring.members.size() == 1) {
+        state_.keeper.note("This node can't be drained: " + verdict.text);
+        draining_ = false;
+        return false;
+    }
+    if (const auto loss = is_drain_forced_ ? std::nullopt : guard_.loss_by(step)) {
+        state_.keeper.note_once("The drain waits: " + loss->text);
+        return false;
+    }
+    if (waits_for_lost_member(state_, verdict.next)) {
+        state_.keeper.note_once("The drain waits for a member that is down: start it or replace it");
+        return false;
+    }
+    state_.keeper.propose(step);
+    return true;
+}
+
+bool RingDriver::is_own_drain(const RingState& ring) const {
+    if (!draining_ || !ring.move) return false;
+    return (ring.move->kind == RingMove::Kind::leave ? ring.move->subject : ring.move->replaced) ==
+           cluster_.self;
+}
+
+/// Aborts a leave whose next replicas have lost their majority, since writes need them during the move. While
+/// the leaver is up, it decides, because only it knows whether it was forced. It begins again when it can.
+bool RingDriver::stop_harmful_leave(const RingState& ring) {
+    if (!ring.move || ring.move->kind != RingMove::Kind::leave) return false;
+    const bool decides = ring.move->subject == cluster_.self
+                             ? !(draining_ && is_drain_forced_)
+                             : !state_.is_alive(ring.move->subject) && leads();
+    const auto loss = decides ? guard_.loss_by_move() : std::nullopt;
+    // A mere suspicion is no reason to waste what has been copied.
+    if (!loss || (!loss->is_certain && copies_shards(ring))) return false;
+    log_warning("Node {} can't leave now, because {}: aborting", node_name(ring.move->subject), loss->text);
+    state_.keeper.propose({.kind = RingStep::Kind::abort, .of_epoch = ring.epoch});
+    return true;
+}
+
 void RingDriver::tend_move() {
     const RingState& ring = state_.ring();
-    if (ring.cluster_id == 0 || ring.is_switching() || state_.keeper.is_busy() || stop_stranded_move(ring))
+    if (ring.cluster_id == 0 || ring.is_switching() || state_.keeper.is_busy() || stop_stranded_move(ring) ||
+        stop_harmful_leave(ring))
         return;
-    if (draining_ && !ring.move && ring.member(cluster_.self) != nullptr) {
-        const RingStep step = drain_step();
-        if (!waits_for_lost_member(state_, judge_step(ring, step, {}).next))
-            return state_.keeper.propose(step);
-        state_.keeper.note_once("The drain waits for a member that is down: start it or replace it");
-    }
-    if (!leads()) return;
-    if (!ring.move) return promote_spare();
+    if (draining_ && !ring.move && ring.member(cluster_.self) != nullptr && begin_drain()) return;
+    if (ring.move && (leads() || (is_own_drain(ring) && is_drain_forced_)))
+        end_move(ring);
+    else if (leads())
+        promote_spare();
+}
+
+/// One of the members sees to it that a move ends: finished when every gained shard is filled and no majority
+/// is lost by that, aborted when the one who comes is gone. A node that is drained by force finishes its
+/// move.
+void RingDriver::end_move(const RingState& ring) {
     RingStep step{.of_epoch = ring.epoch};
     const int64_t ms = state_.now_ms();
     const Member* subject = state_.membership.find(ring.move->subject);
@@ -207,7 +266,8 @@ void RingDriver::tend_move() {
     if (subject == nullptr) unknown_in_epoch_ = ring.epoch;
     const bool is_down = subject != nullptr && subject->liveness == Liveness::down;
     const int64_t gone_since_ms = is_down ? subject->since_ms : unknown_since_ms_;
-    const bool is_complete = move_is_complete(ring);
+    const bool is_complete =
+        move_is_complete(ring) && ((is_own_drain(ring) && is_drain_forced_) || !guard_.loss_by_finishing());
     if (is_complete && !ring.linearizable.empty() && !ring.move->is_joint) {
         step.kind = RingStep::Kind::make_joint;
         log_notice("The coming owners are in sync: they get a vote in their groups");
@@ -321,41 +381,19 @@ void RingDriver::end_provisional_if_wanted() {
     state_.keeper.propose({.kind = RingStep::Kind::end_provisional});
 }
 
-/// Prefers a spare that is alive to one that is suspect. Returns null if all that fit are down.
-const RingMember* RingDriver::find_spare(const std::function<bool(const RingMember&)>& fits) const {
-    const RingState& ring = state_.ring();
-    const RingMember* suspect = nullptr;
-    for (const RingMember& member : ring.members) {
-        if (!ring.is_spare(member.id) || !fits(member)) continue;
-        if (state_.is_alive(member.id)) return &member;
-        const Member* const known = state_.membership.find(member.id);
-        if (known != nullptr && known->liveness == Liveness::suspect) suspect = &member;
-    }
-    return suspect;
-}
-
-/// A spare takes this node's place unless all are down, so that no key has fewer copies meanwhile.
-RingStep RingDriver::drain_step() const {
-    const RingState& ring = state_.ring();
-    RingStep step{.kind = RingStep::Kind::leave, .node = cluster_.self};
-    if (ring.is_spare(step.node)) return step;
-    const std::string& datacenter = ring.member(step.node)->datacenter;
-    if (const RingMember* const spare =
-            find_spare([&](const RingMember& member) { return member.datacenter == datacenter; })) {
-        step.kind = RingStep::Kind::replace;
-        step.member = *spare;
-    }
-    return step;
-}
-
 /// A spare gets its share when an owner has left the ring, or when the ring is to be sharded.
 void RingDriver::promote_spare() {
     const RingState& ring = state_.ring();
-    const RingMember* const spare =
-        find_spare([&](const RingMember& member) { return !ring.takes_spares(member.datacenter); });
-    if (spare == nullptr || !state_.is_alive(spare->id)) return;
+    const auto spare = std::ranges::find_if(ring.members, [&](const RingMember& member) {
+        return ring.is_spare(member.id) && !ring.takes_spares(member.datacenter) &&
+               state_.is_alive(member.id);
+    });
+    if (spare == ring.members.end()) return;
+    const RingStep step{.kind = RingStep::Kind::join, .member = *spare};
+    if (const auto loss = guard_.loss_by(step))
+        return state_.keeper.note_once("The spares wait for their share of the keys: " + loss->text);
     log_notice("Spare node {} is given a share of the keys", node_name(spare->id));
-    state_.keeper.propose({.kind = RingStep::Kind::join, .member = *spare});
+    state_.keeper.propose(step);
 }
 
 // ---- linearizable keys

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +15,7 @@
 #include "control/levels/key_move_driver.h"
 #include "control/levels/level_switcher.h"
 #include "control/ring/control_state.h"
+#include "control/ring/majority_guard.h"
 #include "control/ring/tombstone_limit.h"
 
 namespace torc {
@@ -32,7 +32,8 @@ class RingDriver {
     }
     const StepReports& step_reports() const { return step_reports_; }
 
-    void drain() { draining_ = true; }
+    /// A drain stays forced if it is repeated without `force`.
+    void drain(bool force);
     void set_coordinators(Coordinators coordinators);
     /// Lets all nodes of a provisional ring coordinate. `cause` is a clause for the log.
     void end_provisional(std::string cause) { cause_of_end_ = std::move(cause); }
@@ -48,9 +49,11 @@ class RingDriver {
     bool move_is_complete(const RingState& ring) const;
     bool leads() const;
     void tend_move();
+    bool begin_drain();
+    bool is_own_drain(const RingState& ring) const;
+    bool stop_harmful_leave(const RingState& ring);
+    void end_move(const RingState& ring);
     void poll_tombstones();
-    const RingMember* find_spare(const std::function<bool(const RingMember&)>& fits) const;
-    RingStep drain_step() const;
     void promote_spare();
     void request_switch_for_sentinel();
     void switch_if_wanted();
@@ -71,8 +74,10 @@ class RingDriver {
     uint64_t checked_cluster_id_ = 0;  // the ring that was compared with `cluster-linearizable`
     TombstoneLimit tombstone_limit_{cluster_};
     RepeatedWarning tombstones_stay_{state_.clock};
+    MajorityGuard guard_{cluster_, state_};
     std::atomic<bool> draining_{false};
-    std::string cause_of_end_;  // of an end_provisional() that has yet to be proposed
+    bool is_drain_forced_ = false;  // while `draining_`. No other node knows it
+    std::string cause_of_end_;      // of an end_provisional() that has yet to be proposed
     // Since when nobody here knows the node that the ring's move is for, and in which epoch.
     int64_t unknown_since_ms_ = 0;
     uint64_t unknown_in_epoch_ = 0;

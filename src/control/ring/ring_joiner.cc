@@ -7,6 +7,7 @@
 #include "base/io/log.h"
 #include "cluster/wire/wire.h"
 #include "control/levels/joint_move.h"
+#include "control/ring/majority_guard.h"
 #include "control/ring/succession.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 
@@ -287,6 +288,8 @@ void RingJoiner::on_join_request(RingStep step, const AdmissionTerms& terms, boo
     if (obstacle.empty() && predecessor != 0)
         obstacle = obstacle_to_succession(predecessor, state_, cluster_);
     if (obstacle.empty()) obstacle = obstacle_of_unknown_node(step, state_, cluster_.self);
+    if (obstacle.empty())
+        if (const auto loss = MajorityGuard(cluster_, state_).loss_by(step)) obstacle = loss->text;
     if (!obstacle.empty()) return refuse(joiner, obstacle);
     // If the join is aborted, the node can't tell its own keys from copies, and needs the tombstones of
     // those.

@@ -49,7 +49,8 @@ function open(title, content, verb, act) {
   if (!dialog.open) dialog.showModal();
 }
 
-/** The plan in words and as a table. `bytesPerSlot`: what one copy of one slot takes, as far as is known. */
+/** The plan in words and as a table. `bytesPerSlot`: what one copy of one slot takes, as far as is known.
+ * The node refuses to plan a change that would take a majority away. */
 async function plan(cluster, fields) {
   const planned = await ask("/api/plan", fields);
   const size = (slots) => (slots ? bytes(slots * cluster.bytesPerSlot) : "nothing");
@@ -57,7 +58,10 @@ async function plan(cluster, fields) {
   const name = (id) => (id === "new" ? "the new node" : cluster.names.get(id) ?? id);
   const rows = planned.members.map((member) =>
     [name(member.id), `${percent(member["slots-held"])} → ${percent(member["slots-then"])} %`, size(member["slots-received"])]);
-  return [element("p", {}, `Estimated data to move: ${size(planned["slots-moved"])}. The cluster keeps serving clients.`),
+  const absent = planned.members.filter((member) =>
+    member["slots-received"] && member.id !== "new" && !cluster.alive.includes(member.id));
+  const caveat = absent.length ? ` The move waits for ${absent.map((member) => name(member.id)).join(", ")} to come back.` : "";
+  return [element("p", {}, `Estimated data to move: ${size(planned["slots-moved"])}. The cluster keeps serving clients.${caveat}`),
     table([["Node", "address"], ["Slots", "number"], ["Receives", "number"]], rows)];
 }
 

@@ -14,8 +14,23 @@ class TorcPlan : public ClusterCommands {
         cluster.agreed = found_ring(0xabc, 3, {1, "dc1", "r", 16});
         for (NodeId id = 2; id <= 4; ++id)
             cluster.agreed = *finish_move(*begin_join(cluster.agreed, {id, "dc1", "r", 16}));
+        cluster.shown.nodes.push_back(cluster.node(3));
+        cluster.shown.nodes.back().id = 4;
     }
 };
+
+TEST_F(TorcPlan, PromisesNoChangeThatTakesAMajorityAway) {
+    cluster.agreed = *finish_move(*begin_leave(cluster.agreed, 4));
+    cluster.node(3).liveness = Liveness::down;
+    EXPECT_EQ(
+        run("TORC.PLAN LEAVE " + node_name(2)),
+        fmt::format("-ERR node {} is down, so no majority of the members would be up\r\n", node_name(3)));
+    for (const std::string& harmless :
+         {"LEAVE " + node_name(3), "REPLACE " + node_name(3), std::string("JOIN")})
+        EXPECT_THAT(run("TORC.PLAN " + harmless), HasSubstr("slots-moved"));
+    cluster.node(2).liveness = Liveness::down;
+    EXPECT_THAT(run("TORC.PLAN REPLACE " + node_name(3)), HasSubstr("needs a majority of the members"));
+}
 
 TEST_F(TorcPlan, TellsWhatEachWouldReceive) {
     const auto held = RingTable(cluster.agreed).owned(2).count() * kSlotsPerShard;

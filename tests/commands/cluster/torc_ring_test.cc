@@ -177,6 +177,21 @@ TEST_F(TorcRing, DrainIsBegun) {
     EXPECT_EQ(run("TORC.DRAIN"), "-ERR the last member can't be drained\r\n");
 }
 
+TEST_F(TorcRing, DrainBesideADeadNodeNeedsForce) {
+    cluster.agreed = found_ring(0xabc, 3, {1, "dc1", "r", 16});
+    for (NodeId id = 2; id <= 3; ++id)
+        cluster.agreed = *finish_move(*begin_join(cluster.agreed, {id, "dc1", "r", 16}));
+    for (const Liveness liveness : {Liveness::suspect, Liveness::down}) {
+        cluster.node(3).liveness = liveness;
+        EXPECT_THAT(run("TORC.DRAIN"), HasSubstr("can't be drained now: node " + node_name(3) + " is down"));
+    }
+    EXPECT_EQ(run("TORC.DRAIN NOW"), "-ERR syntax error\r\n");
+    EXPECT_EQ(run("TORC.DRAIN FORCE NOW"), "-ERR syntax error\r\n");
+    EXPECT_THAT(cluster.asked, IsEmpty());
+    EXPECT_EQ(run("TORC.DRAIN force"), kOk);
+    EXPECT_THAT(cluster.asked, ElementsAre("drain by force"));
+}
+
 TEST_F(TorcRing, RepairAnswersAtItsEnd) {
     EXPECT_EQ(run("TORC.REPAIR 16 47"), "");
     EXPECT_THAT(cluster.asked, ElementsAre("repair 16 47"));
