@@ -573,7 +573,7 @@ Result<void> ControlPlane::give_order(ClusterOrder::Kind kind, uint64_t argument
 void ControlPlane::start_order(const ClusterOrder& order) {
     switch (order.kind) {
         case ClusterOrder::Kind::drain:
-            drain();
+            drain(order.argument != 0);
             break;
         case ClusterOrder::Kind::forget:
             forget(order.argument);

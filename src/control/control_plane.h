@@ -72,7 +72,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void sync_clock() { submit([this] { clock_sync_.accept_reference(); }); }
     bool has_cluster_time() const { return clock_sync_.is_set(); }
     bool is_displaced() const { return joiner_.is_displaced(); }
-    void drain() { submit([this] { driver_.drain(); }); }
+    void drain(bool force = false) { submit([this, force] { driver_.drain(force); }); }
     /// Hands all shards over. The control thread calls `stop` when nothing is in flight, or after the
     /// timeout.
     void leave(int64_t timeout_ms, std::function<void()> stop);

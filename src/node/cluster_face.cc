@@ -205,7 +205,7 @@ Result<void> ClusterFace::forget(NodeId node) {
     return node_.control->give_order(ClusterOrder::Kind::forget, node);
 }
 
-Result<void> ClusterFace::drain() {
+Result<void> ClusterFace::drain(bool force) {
     const ClusterPicture seen = picture();
     const ClusterNode* const own = seen.node(seen.self);
     if (own == nullptr || !own->in_ring)
@@ -216,7 +216,7 @@ Result<void> ClusterFace::drain() {
                     "ERR This node is alone in its ring: no other node could take its data");
     if (node_.config.text("log-retention") != "0")
         log_warning("A drain doesn't move the retained log: run torc backup after it, before you stop this node");
-    return node_.control->give_order(ClusterOrder::Kind::drain);
+    return node_.control->give_order(ClusterOrder::Kind::drain, force ? 1 : 0);
 }
 
 Result<void> ClusterFace::force_remove(NodeId node) {

@@ -57,9 +57,10 @@ diagnoses, backs up and restores running servers, and sizes, scales and verifies
                            [--single] [--json]
   torc autoscale FILE [--dry-run]
                            watch a cluster, and start and stop machines by the rules and commands in FILE
-  torc drain [HOST:PORT] [--user NAME] [--finish]
+  torc drain [HOST:PORT] [--user NAME] [--finish] [--force]
                            remove a node from its cluster, and wait until the other nodes have its data;
-                           --finish only waits for a drain that is already in progress
+                           --finish only waits for a drain that is already in progress; --force drains even if the
+                           cluster then has no majority
   torc verify HOST:PORT... [--seconds 60] [--clients 4] [--timeout 15] [--prefix torc-verify:] [--user NAME] [--json]
                            run locks, counters, queues and transactions through these nodes while you cause failures,
                            and check that the replies are linearizable. --clients is per node
