@@ -73,9 +73,7 @@ enum : uint16_t {
     kBulkRepair = 11,         // exchanges with sizes, streams and keys outside tables, or for a handoff
     kCursorRounds = 12,       // the rounds by which a cursor makes its pages
     kFollowing = 12,          // a node says that it follows a Redis primary
-    kSharedSettings = 12,     // settings that CONFIG SET changes on all nodes
-    kMessageAcks = 12,        // numbered messages for subscribers, and their acknowledgements
-    kSmallRepairs = 12,       // repairs of large values by their differences
+    kMessageAcks = 12,        // batches of numbered messages for subscribers
 };
 }  // namespace bus_since
 }  // namespace torc
