@@ -109,7 +109,7 @@ TEST_F(FailedReads, ASnapshotIsWholeOrFails) {
         });
         out.begin(clock.wall_ms());
         Snapshot& snapshot = node->core().snapshots->for_followers;
-        snapshot.begin({&out, 16, clock.wall_ms(), false, false});
+        snapshot.begin({&out, 16, clock.wall_ms(), false});
         const Snapshot::State state = snapshot.step(UINT32_MAX);
         EXPECT_EQ(snapshot.unreadable(), 0U) << "a failed read is no damage";
         if (state == Snapshot::State::failed) return false;
