@@ -38,11 +38,18 @@ std::unexpected<Error> keeps_its_keys() {
                 "replace them, send REPLICAOF NO ONE, FLUSHALL, and REPLICAOF again");
 }
 
+bool is_in_reach(const ClusterCore& cluster, NodeId node) {
+    const auto topology = cluster.topology();
+    const Peer* const peer = topology->peer(node);
+    return node == cluster.self || (peer != nullptr && peer->usable());
+}
+
 /// Any node may promote the cluster, since the one that replicates may be down. A node that has only waited
-/// for that one ends just its own wait.
+/// for a live one ends just its own wait.
 bool promote_cluster(NodeCore& node, ClientState& state, bool was_replica) {
     FollowerClaim& claim = node.control->follower_claim();
-    if (claim.holder() == 0 || (was_replica && !claim.is_own())) return false;
+    if (claim.holder() == 0) return false;
+    if (was_replica && !claim.is_own() && is_in_reach(*node.cluster, claim.holder())) return false;
     claim.release();
     // The peers get the release anyway, but the reply must not arrive before they have it.
     ClientCore& client = node.clients.core_of(state);
@@ -94,7 +101,9 @@ void ClusterFollower::run() {
         if (is_outdated_.load() || attempt_.was_up) resync_delay.reset();
         if (is_outdated_.load()) continue;
         if (!followed) warn(followed.error().message);
-        if (followed || followed.error().kind == ErrorKind::exists) {
+        if (primary_.host.empty()) {
+            alarm_.wait(kRest);  // the peers may yet report a claim that this node has forgotten
+        } else if (followed || followed.error().kind == ErrorKind::exists) {
             while (!is_outdated_.load()) alarm_.wait(kUntilWoken);
         } else {
             alarm_.wait(attempt_.was_served ? resync_delay.next() : kRest);
@@ -119,7 +128,7 @@ FollowerClaim& ClusterFollower::claim() {
 
 /// Waits until the other nodes refuse writes. drops_data_for() finds the keys that they accepted before.
 void ClusterFollower::take_claim() {
-    if (is_outdated_.load() || claim().is_own()) return;
+    if (is_outdated_.load()) return;
     claim().take();
     const auto deadline = std::chrono::steady_clock::now() + kMaxConfirmationWait;
     while (!claim().is_confirmed() && !is_outdated_.load() && std::chrono::steady_clock::now() < deadline)
@@ -127,12 +136,9 @@ void ClusterFollower::take_claim() {
     // A member that is cut off can't know, and may take writes that need no majority.
     const ClusterCore& cluster = *node_.core().cluster;
     const auto topology = cluster.topology();
-    const auto is_in_reach = [&](const RingMember& member) {
-        const Peer* const peer = topology->peer(member.id);
-        return member.id == cluster.self || (peer != nullptr && peer->usable());
-    };
+    const auto knows = [&](const RingMember& member) { return is_in_reach(cluster, member.id); };
     may_have_own_writes_ =
-        !claim().is_confirmed() || !std::ranges::all_of(topology->ring->state().members, is_in_reach);
+        !claim().is_confirmed() || !std::ranges::all_of(topology->ring->state().members, knows);
 }
 
 std::string ClusterFollower::notes_path() const {
@@ -157,7 +163,7 @@ Result<void> ClusterFollower::follow() {
     else if (!posix_disk().exists(notes_path()))
         return keeps_its_keys();
     const bool had_claim = claim().is_own();
-    take_claim();
+    if (!had_claim || !*has_keys) take_claim();
     may_have_own_writes_ |= *has_keys && !had_claim;  // an earlier release began this replication
     const auto ended = LiveImport(import_options(), *this, is_outdated_).run();
     return ended ? Result<void>() : fail(ended.error());
