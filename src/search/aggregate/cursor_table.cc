@@ -125,7 +125,12 @@ Result<std::optional<CursorTable::Cursor>> CursorTable::read(const Handle& curso
     Cursor& found = place->second;
     if (count && *count != 0) found.options.count = *count;
     found.used_at_ms = now_ms;
-    if (found.words != nullptr) return found;
+    if (found.words != nullptr) {
+        constexpr int64_t kLongestReadMs = 60'000;
+        Cursor reading = found;
+        found.used_at_ms += kLongestReadMs;  // it isn't idle until keep()
+        return reading;
+    }
     const auto rows = found.rows;
     const size_t first = found.next_row;
     const size_t taken = std::min<uint64_t>(found.options.count, rows->size() - first);
