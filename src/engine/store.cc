@@ -265,7 +265,7 @@ Result<RecoveryReport> Store::load() {
     std::vector<LogAddress> unclassified;
     std::vector<RecoveredKey> homes;
     auto on_key = [&](const RecoveredKey& key) { add_recovered(*index_, key, homes, unclassified); };
-    auto on_progress = [this](double done) { progress_.store(done, std::memory_order_relaxed); };
+    auto on_progress = [this](double done) { progress_.store(std::min(done, 0.999), std::memory_order_relaxed); };
     auto report = index_->segments->recover(expected, on_key, on_progress);
     if (!report) return fail(report.error());
     report->unreadable_ranges += of_tables.unreadable_ranges;
@@ -296,7 +296,7 @@ Result<RecoveryReport> Store::load() {
                             index_->table_hook},
         index_->clock, options_.databases, options_.log.segment_bytes);
     is_loaded_.store(true, std::memory_order_release);
-    progress_.store(1, std::memory_order_relaxed);
+    progress_.store(1, std::memory_order_release);  // only now may other threads use the store
     return report;
 }
 
@@ -334,7 +334,7 @@ Result<void> Store::set_log_enabled(bool on) {
 }
 
 double Store::load_progress() const {
-    return progress_.load(std::memory_order_relaxed);
+    return progress_.load(std::memory_order_acquire);
 }
 DbId Store::physical_db(unsigned logical) const {
     TORC_CHECK(logical < index_->physical.size());

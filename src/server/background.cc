@@ -12,6 +12,8 @@
 #include "base/io/thread_scheduling.h"
 #include "base/memory/allocator.h"
 #include "base/memory/machine_limits.h"
+#include "engine/store.h"
+#include "node/local/core/node_core.h"
 #include "node/node.h"
 #include "server/io/thread_name.h"
 
@@ -104,7 +106,8 @@ void Background::load_and_warm() {
     std::promise<void> has_loaded;
     std::thread watcher([this, loaded = has_loaded.get_future()] {
         name_this_thread("torc-memory");
-        while (loaded.wait_for(kMachineMemoryInterval) == std::future_status::timeout) follow_machine_memory();
+        while (loaded.wait_for(kMachineMemoryInterval) == std::future_status::timeout)
+            if (node_.core().store->load_progress() == 1) follow_machine_memory();
     });
     const Result<void> result = node_.load();
     has_loaded.set_value();
