@@ -13,6 +13,7 @@
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/indexing/indexer.h"
 #include "node/leaderless/quorum/write_op.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
@@ -137,7 +138,10 @@ uint64_t Evictor::measure_allowance() {
     const double deficit = 1 - (own_keys / own_shards) / (keys / shards);
     const double max_share = store.log_enabled() ? 1 : 4;
     const double share = std::clamp((deficit - kMinDeficit) / (kFullDeficit - kMinDeficit), 0.0, max_share);
-    return static_cast<uint64_t>(std::min(share * std::max(2 * bytes / all_keys, limit / 16), limit / 4));
+    // The build of a search index pauses at an eighth above the limit, until keys are evicted for it.
+    const bool is_building = std::ranges::any_of(worker_.node.indexer->current()->indexes(), &KeptIndex::is_being_built);
+    return static_cast<uint64_t>(
+        std::min(share * std::max(2 * bytes / all_keys, limit / 16), limit / (is_building ? 16 : 4)));
 }
 
 /// Among large values, each one that comes or goes changes the shares.
