@@ -19,6 +19,7 @@
 #include "node/local/psync/snapshots.h"
 #include "node/local/search/search_service.h"
 #include "node/node.h"
+#include "node/peers/kept_message_bytes.h"
 #include "script/interpreter.h"
 #include "stats/usage_stats.h"
 
@@ -200,7 +201,7 @@ void WorkerCore::on_timer() {
     check_disk();
     if (index == 0) {
         node.memory_overhead.sample(store, node.followers.bytes() + node.base_memory_bytes.load() +
-                                               node.search->query_bytes());
+                                               node.search->query_bytes() + kept_message_bytes.load());
         node.followers.on_timer(now_ms);
         node.usage->on_timer(now_ms);
     }

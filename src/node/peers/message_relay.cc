@@ -5,12 +5,31 @@
 #include <string>
 #include <utility>
 
+#include "base/memory/allocation.h"
 #include "node/local/core/node_core.h"
+#include "node/peers/kept_message_bytes.h"
 
 namespace torc {
 namespace {
 
 constexpr size_t kMessageBytesPerAck = size_t{1} << 20;
+
+/// Counts its memory for as long as any backlog has it.
+class CountedMessage : public KeptMessage {
+  public:
+    explicit CountedMessage(KeptMessage message) : KeptMessage(std::move(message)) {
+        kept_message_bytes += memory();
+    }
+    ~CountedMessage() { kept_message_bytes -= memory(); }
+    CountedMessage(const CountedMessage&) = delete;
+    CountedMessage& operator=(const CountedMessage&) = delete;
+
+  private:
+    /// With the shared pointer's counts, and its place in one backlog.
+    uint64_t memory() const {
+        return 4 * sizeof(void*) + bytes() - text.size() + allocation_size(text.size());
+    }
+};
 
 bool gets_messages(const Peer* peer) {
     return peer != nullptr && peer->liveness != Liveness::left;
@@ -67,9 +86,9 @@ class MessageRelay::AckRequest final : public BusOp {
 std::shared_ptr<const KeptMessage> MessageRelay::keep(const PublishMessage& message, bool is_lost) {
     has_work_ = true;
     last_number_ = std::max(last_number_ + 1, clock_.now_ns());
-    return std::make_shared<KeptMessage>(KeptMessage{last_number_, message.to_shard_channel, message.is_event,
-                                                     std::string(message.channel), std::string(message.text),
-                                                     is_lost});
+    return std::make_shared<CountedMessage>(KeptMessage{last_number_, message.to_shard_channel,
+                                                        message.is_event, std::string(message.channel),
+                                                        std::string(message.text), is_lost});
 }
 
 void MessageRelay::push_to_all(const std::shared_ptr<const KeptMessage>& message) {

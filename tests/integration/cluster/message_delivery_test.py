@@ -144,6 +144,20 @@ class Pauses(SubscriberCase):
         self.assertIn("subscribers that have missed messages", paused.log_text())
         cluster.check_alive()
 
+    def test_the_messages_for_a_dead_node_cost_a_cache_no_keys(self) -> None:
+        cluster = self.three_nodes("--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru", "--appendonly", "no",
+                                   *PATIENT)
+        source = cluster.coordinator()
+        next(node for node in cluster.nodes if node is not source).kill()
+        client = self.enterContext(source.client(30))
+        for number in range(2000):
+            client.call("SET", number, "x" * 10_000)
+            client.call("PUBLISH", "unheard", "x" * 28_000)
+        for _ in range(60):  # other memory counts once it has lasted for three seconds
+            client.call("SET", 0, "x")
+            time.sleep(0.1)
+        self.assertEqual(client.call("DBSIZE"), 2000)
+
 
 if __name__ == "__main__":
     SERVER = sys.argv.pop(1)
