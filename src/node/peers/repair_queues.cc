@@ -5,7 +5,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kRepairRoomBytes = size_t{8} << 20;
+constexpr size_t kRepairRoomBytes = size_t{8} << 20, kMaxQueuedAnswerBytes = size_t{256} << 20;
 
 int64_t bytes_that_left(const PeerLink& link) {
     return link.sent_bytes - static_cast<int64_t>(link.socket->queued_bytes());
@@ -25,6 +25,10 @@ bool RepairQueues::add(PeerLink& link, Waiting waiting) {
     }
     const auto [at, is_new] = queues_.try_emplace(link.number);
     if (is_new) at->second.turn_at = link.sent_bytes + static_cast<int64_t>(link.frame.size());
+    // A request goes when its operation ends, but an answer stays even if nobody waits for it any more.
+    size_t queued_bytes = 0;
+    for (const Waiting& each : at->second.messages) queued_bytes += each.message.size();
+    if (waiting.op == kNoOp && queued_bytes >= kMaxQueuedAnswerBytes) return false;
     at->second.messages.push_back(std::move(waiting));
     return true;
 }

@@ -100,6 +100,10 @@ Routed Admission::admit_to_replicas(const RouteInput& in) {
     // Merges must never wait, since their senders' windows depend on them.
     const bool is_own_work = (in.spec().flags & (kInternal | kTransactionStep)) == kInternal;
     if (is_own_work || !rules_.is_write(in) || has_room()) return Routed::here;
+    // A pause discards the quorum read that came first, and the window may be full again after the next one.
+    const PauseTimes* const pauses = state.command.pauses.get();
+    if (state.attempt.joined && pauses != nullptr && (*pauses)[static_cast<size_t>(PauseReason::overload)])
+        return Routed::here;
     return pause_until(in, has_room);
 }
 

@@ -22,8 +22,11 @@ ForwardedRequest request_of(const std::vector<std::string_view>& words) {
 
 /// Many attempts may carry large values at once. The protocol allows for a step that others overtake.
 bool must_wait_for_link(PeerLayer& peers, const ForwardedRequest& request) {
-    return request.commands.bytes().size() >= kLargeMessageBytes && request.node == 0 &&
-           peers.links.is_congested(remote_coordinator_of(peers.plans.plan(request.shard)));
+    // Clients' commands wait at less, so they can't keep a step out while its keys are locked.
+    constexpr size_t kMaxBacklogBytes = size_t{28} << 20;
+    if (request.commands.bytes().size() < kLargeMessageBytes || request.node != 0) return false;
+    const PeerLink* const link = peers.links.dialled(remote_coordinator_of(peers.plans.plan(request.shard)));
+    return link != nullptr && link->socket->backlog_bytes() >= kMaxBacklogBytes;
 }
 
 StepReply step_reply_of(std::string_view reply) {
