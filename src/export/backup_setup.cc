@@ -19,7 +19,7 @@ constexpr std::string_view kDirectives[] = {"key-policy", "read-consistency", "w
                                             "sloppy-quorum", "sibling-policy"};
 
 void write_setup(WireWriter& out, const NodeSetup& setup) {
-    for (const NodeSetup::Texts* texts : {&setup.users, &setup.settings}) {
+    for (const NodeSetup::Texts* texts : {&setup.users, &setup.settings, &setup.outdated_users}) {
         out.varint(texts->size());
         for (const auto& [name, text] : *texts) {
             out.string(name);
@@ -30,7 +30,7 @@ void write_setup(WireWriter& out, const NodeSetup& setup) {
 
 NodeSetup read_setup(WireReader& in) {
     NodeSetup setup;
-    for (NodeSetup::Texts* texts : {&setup.users, &setup.settings}) {
+    for (NodeSetup::Texts* texts : {&setup.users, &setup.settings, &setup.outdated_users}) {
         for (uint64_t left = in.varint(); left != 0 && in.ok(); --left) {
             std::string name(in.string(in.left()));
             texts->emplace(std::move(name), in.string(in.left()));
@@ -41,6 +41,11 @@ NodeSetup read_setup(WireReader& in) {
 
 }  // namespace backup_setup_cc
 }  // namespace
+
+bool NodeSetup::supersedes(const std::string& user, const std::string& rules) const {
+    const auto outdated = outdated_users.find(user);
+    return outdated != outdated_users.end() && outdated->second == rules;
+}
 
 /// Some releases of Redis list further flags in between.
 bool is_unset_user(std::string_view name, std::string_view rules) {
@@ -56,6 +61,16 @@ NodeSetup::Texts users_of_setup(const UserTable& users) {
     NodeSetup::Texts texts;
     for (const auto& [name, rules] : users.all())
         if (std::string text = rules->describe(); !is_unset_user(name, text)) texts[name] = std::move(text);
+    return texts;
+}
+
+NodeSetup::Texts outdated_users_of_setup(const UserTable& users, const Config& config) {
+    if (!config.live.cluster_enabled.load()) return {};
+    NodeSetup::Texts texts = users.configured().rules;
+    std::erase_if(texts, [&users](const auto& configured) {
+        const UserTable::Rules present = users.find(configured.first);
+        return present == nullptr || present->describe() == configured.second;
+    });
     return texts;
 }
 

@@ -26,7 +26,11 @@ struct NodeSetup {
 
     Texts users;     // their rules, with the passwords hashed
     Texts settings;  // by directive
+    /// The configured rules of the users that commands have changed since.
+    Texts outdated_users = {};
 
+    /// True if a target with these rules has only what the source's files had, and so lacks the backup's.
+    bool supersedes(const std::string& user, const std::string& rules) const;
     bool empty() const { return users.empty() && settings.empty(); }
     auto operator<=>(const NodeSetup&) const = default;
 };
@@ -35,6 +39,8 @@ struct NodeSetup {
 bool is_unset_user(std::string_view name, std::string_view rules);
 bool is_unset_setting(std::string_view directive, std::string_view value);
 NodeSetup::Texts users_of_setup(const UserTable& users);
+/// Empty on a single server, where the configured users come back with each start.
+NodeSetup::Texts outdated_users_of_setup(const UserTable& users, const Config& config);
 /// Empty on a single server, where these directives have no effect.
 NodeSetup::Texts settings_of_setup(const Config& config);
 

@@ -134,8 +134,8 @@ void rewrite(Call& call) {
         return call.reply.error(done.error().message);
     }
     log_notice("CONFIG REWRITE executed with success.");
+    if (!users_have_a_file) call.node.users().mark_as_written();
     if (call.node.cluster() != nullptr) {
-        if (!users_have_a_file) call.node.users().mark_as_written();
         if (const auto committed = call.node.persistence().commit_users(); !committed)
             return call.reply.error(committed.error().message);
     }

@@ -244,7 +244,9 @@ Result<void> SetupRestorer::restore_users() {
         const auto theirs = present.find(name);
         if (theirs != present.end() && theirs->second == rules) continue;
         const std::string what = "user " + name;
-        if (!may_write(what, theirs != present.end() && !is_unset_user(name, theirs->second))) continue;
+        const bool has_own = theirs != present.end() && !is_unset_user(name, theirs->second) &&
+                             !past_.node->supersedes(name, theirs->second);
+        if (!may_write(what, has_own)) continue;
         const std::vector<std::string> split = split_rules(rules);
         Words words = {"ACL", "SETUSER", name, "reset"};
         words.insert(words.end(), split.begin(), split.end());

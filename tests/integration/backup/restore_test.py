@@ -17,7 +17,7 @@ import time
 import unittest
 
 from harness.certificates import Authority
-from harness.client import checked
+from harness.client import ErrorReply, Gone, checked
 from harness.cluster import PATIENT, Cluster, check_equal
 from harness.machine_faults import MachineFaults
 from harness.node import Node, Workplace, figure
@@ -333,6 +333,43 @@ class Setup(SetupCase):
         wait_for("the prefix is linearizable", lambda: prefixes(copy) == [b"lock:"])
         self.assertEqual(copy.ring()["groups"], 1)
         self.expect("a BGSAVE folder", copy, contents(source))
+
+    def test_a_password_that_a_command_has_replaced_stays_revoked(self):
+        def start(name, *options):
+            node = Node(self.server, self.root, name, [*PATIENT, "--cluster-enabled", "yes", "--appendonly", "yes",
+                                                       "--requirepass", "old", *options]).start()
+            self.addCleanup(node.kill)
+            return node
+
+        def ask(node, password, *command):
+            with node.client() as client:
+                client.call("AUTH", password)
+                return client.call(*command)
+
+        def wait_for_members(node, password, count):
+            wait_for(f"{count} members with the password {password}", ignoring=(ErrorReply, Gone),
+                     condition=lambda: ask(node, password, "CLUSTER", "NODES").count(b" connected") == count
+                     and ask(node, password, "SET", "key", 1))
+
+        source, target = start("source"), start("target")
+        for node in source, target:
+            wait_for_members(node, "old", 1)
+        ask(source, "old", "CONFIG", "SET", "requirepass", "new")
+        self.environment["REDISCLI_AUTH"] = "new"
+        self.backup(source)
+        self.environment["REDISCLI_AUTH"] = "old"
+        self.restore(target, "--replace")
+
+        ask(source, "new", "SAVE")
+        folder, = pathlib.Path(source.directory, "backups").iterdir()
+        for name in "founder", "joiner":
+            shutil.copytree(folder, os.path.join(self.root, name))
+        founder = start("founder")
+        joiner = start("joiner", "--cluster-seeds", founder.bus)
+        for node, count in (target, 1), (founder, 2), (joiner, 2):
+            wait_for_members(node, "new", count)
+            with self.assertRaisesRegex(ErrorReply, "WRONGPASS"):
+                ask(node, "old", "PING")
 
 
 class ShardedSetup(SetupCase):

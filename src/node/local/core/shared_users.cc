@@ -130,6 +130,11 @@ void SharedUsers::read_from_disk() {
     settings_.warn_of_ignored_values();
 }
 
+bool SharedUsers::has_changed(std::string_view user) const {
+    const std::lock_guard guard(mutex_);
+    return entries().contains(user);
+}
+
 Result<void> SharedUsers::commit_with_configuration() {
     const std::lock_guard storing(stored_mutex_);
     const UserTable::Configured configured = users_.configured();

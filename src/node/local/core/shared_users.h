@@ -42,6 +42,8 @@ class SharedUsers final : public ReplicatedMap {
     /// As commit(), and also stores the configured users. Call it after open(), and after a command has
     /// changed users or shared directives, or written them to the configuration.
     Result<void> commit_with_configuration();
+    /// True if a command on any node has changed or removed this user.
+    bool has_changed(std::string_view user) const;
 
   private:
     enum Part : uint8_t { kPasswords, kPermissions };

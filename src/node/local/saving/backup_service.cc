@@ -82,7 +82,8 @@ void BackupService::note_setup() {
     NodeSetup::Texts settings = settings_of_setup(node_.config);
     const uint64_t generation = node_.users.generation();
     if (std::exchange(users_generation_, generation) == generation && settings == setup_.settings) return;
-    setup_ = {users_of_setup(node_.users), std::move(settings)};
+    setup_ = {users_of_setup(node_.users), std::move(settings),
+              outdated_users_of_setup(node_.users, node_.config)};
     const std::lock_guard guard(mutex_);
     encoded_setup_ = encode_setup_note(setup_);
     note_definitions();

@@ -50,7 +50,8 @@ void log_manual_colocation(const Colocation& colocation) {
 
 Result<void> save_setup_in(const std::string& folder, const NodeCore& node) {
     SetupFile file;
-    file.setup = {users_of_setup(node.users), settings_of_setup(node.config)};
+    file.setup = {users_of_setup(node.users), settings_of_setup(node.config),
+                  outdated_users_of_setup(node.users, node.config)};
     if (node.cluster != nullptr) {
         file.node = node.cluster->self;
         file.ring = node.cluster->topology()->ring->state();
@@ -102,22 +103,37 @@ Result<void> RestoredSetup::open() {
     } else {
         founds_cluster_ = node_.config.text("cluster-seeds").empty();
         take_settings();
-        if (founds_cluster_) take_users();
+        founds_cluster_ ? take_users() : take_users_until_joined();
         prepare_levels();
     }
     store_changes();
     return {};
 }
 
+/// What the cluster has set or removed wins, and so does a configuration other than that of the backup's
+/// source.
+bool RestoredSetup::lacks_user(const std::string& name, const std::string& rules) const {
+    if (node_.shared_users != nullptr && node_.shared_users->has_changed(name)) return false;
+    const NodeSetup::Texts configured = node_.users.configured().rules;
+    const auto own = configured.find(name);
+    if (own == configured.end() || is_unset_user(name, own->second) ||
+        left_.setup.supersedes(name, own->second))
+        return true;
+    if (own->second != rules)
+        log_warning("The ACL user {:?} keeps its configured rules; the backup has others", name);
+    return false;
+}
+
+/// The other restored nodes admit this one by the backup's passwords. No peer hears of these users yet.
+void RestoredSetup::take_users_until_joined() {
+    for (const auto& [name, rules] : left_.setup.users)
+        if (lacks_user(name, rules)) (void)node_.users.adopt(name, rules);  // take_users() reports a refusal
+}
+
 void RestoredSetup::take_users() {
-    const NodeSetup::Texts present = users_of_setup(node_.users);
     std::erase_if(left_.setup.users, [&](const auto& user) {
         const auto& [name, rules] = user;
-        if (const auto own = present.find(name); own != present.end()) {
-            if (own->second != rules)
-                log_notice("The ACL user {:?} keeps its rules; the backup has others", name);
-            return true;
-        }
+        if (!lacks_user(name, rules)) return true;
         const auto refusal = node_.users.set(name, split_rules("reset " + rules));
         if (refusal)
             log_warning("The backup's ACL user {:?} can't be restored: {}", name, *refusal);

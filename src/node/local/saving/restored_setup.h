@@ -42,6 +42,8 @@ class RestoredSetup {
 
   private:
     Result<void> take_over_backup();
+    bool lacks_user(const std::string& name, const std::string& rules) const;
+    void take_users_until_joined();
     void take_users();
     void take_settings();
     void prepare_levels();
