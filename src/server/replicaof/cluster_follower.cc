@@ -6,14 +6,12 @@
 
 #include "base/config/config.h"
 #include "base/io/log.h"
+#include "commands/clients.h"
 #include "commands/cluster_view.h"
 #include "commands/node_view.h"
 #include "control/control_plane.h"
-#include "node/local/clients/client_core.h"
-#include "node/local/core/cluster_hooks.h"
 #include "node/local/core/left_out_file.h"
 #include "node/local/core/node_core.h"
-#include "node/local/core/worker_core.h"
 #include "node/local/psync/replica_source.h"
 #include "node/node.h"
 #include "resp/reply_tree.h"
@@ -46,16 +44,14 @@ bool is_in_reach(const ClusterCore& cluster, NodeId node) {
 
 /// Any node may promote the cluster, since the one that replicates may be down. A node that has only waited
 /// for a live one ends just its own wait.
-bool promote_cluster(NodeCore& node, ClientState& state, bool was_replica) {
-    FollowerClaim& claim = node.control->follower_claim();
+bool promote_cluster(Node& node, ClientState& state, bool was_replica) {
+    FollowerClaim& claim = node.core().control->follower_claim();
     if (claim.holder() == 0) return false;
-    if (was_replica && !claim.is_own() && is_in_reach(*node.cluster, claim.holder())) return false;
+    if (was_replica && !claim.is_own() && is_in_reach(*node.core().cluster, claim.holder())) return false;
     claim.release();
     // The peers get the release anyway, but the reply must not arrive before they have it.
-    ClientCore& client = node.clients.core_of(state);
     const std::string_view words[] = {"replicaof", "no", "one"};
-    return client.feeder == nullptr && !state.in_multi &&
-           client.worker.coordinator->run_on_peers(client, words, "+OK\r\n");
+    return !state.in_multi && node.view().clients().run_on_peers(state, words, "+OK\r\n");
 }
 
 }  // namespace
@@ -75,7 +71,7 @@ void ClusterFollower::start() {
         is_outdated_ = true;
         alarm_.ring();
     });
-    node_.following().on_promotion(std::bind_front(promote_cluster, std::ref(node_.core())));
+    node_.following().on_promotion(std::bind_front(promote_cluster, std::ref(node_)));
     claim().on_loss([&node = node_.core()] {
         node.follow.stop_following();
         node.config.note("replicaof", "");
