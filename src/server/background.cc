@@ -12,7 +12,6 @@
 #include "base/io/thread_scheduling.h"
 #include "base/memory/allocator.h"
 #include "base/memory/machine_limits.h"
-#include "engine/store.h"
 #include "node/local/core/node_core.h"
 #include "node/node.h"
 #include "server/io/thread_name.h"

@@ -130,6 +130,7 @@ class Pauses(SubscriberCase):
         self.assertIn(caching.read(), ([b"invalidate", None], [b"invalidate", [b"0"]]))
 
         flooded = self.subscribe(paused, "SUBSCRIBE", "flood")
+        time.sleep(1)  # a message that is delivered, but not acknowledged yet, would put its channel into the gap
         paused.freeze()
         publisher.call("PUBLISH", "flood", "lost")
         for _ in range(66):
@@ -147,9 +148,9 @@ class Pauses(SubscriberCase):
     def test_the_messages_for_a_dead_node_cost_a_cache_no_keys(self) -> None:
         cluster = self.three_nodes("--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru", "--appendonly", "no",
                                    *PATIENT)
-        source = cluster.coordinator()
-        next(node for node in cluster.nodes if node is not source).kill()
-        client = self.enterContext(source.client(30))
+        cluster.nodes.pop().kill()
+        wait_for("the node counts as down", lambda: any(m["state"] == b"down" for m in cluster.nodes[0].members()))
+        client = self.enterContext(cluster.nodes[0].client(30))
         for number in range(2000):
             client.call("SET", number, "x" * 10_000)
             client.call("PUBLISH", "unheard", "x" * 28_000)

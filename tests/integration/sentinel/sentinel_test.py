@@ -191,7 +191,7 @@ class OnOneServer(SentinelCase):
         context = ssl.create_default_context(cafile=authority.certificate)
         context.load_cert_chain(*authority.sign("client"))
         with context.wrap_socket(socket.create_connection(("127.0.0.1", sentinel_port), 20),
-                                 server_hostname="server") as connection:
+                                 server_hostname="localhost") as connection:
             connection.sendall(b"SENTINEL GET-MASTER-ADDR-BY-NAME mymaster\r\n")
             self.assertEqual(connection.recv(100).split()[2::2], [b"127.0.0.1", b"%d" % tls_port])
         self.assertRaises(Gone, ask, ("127.0.0.1", sentinel_port), "PING")

@@ -65,7 +65,7 @@ class FailedReads(SingleServerCase):
         self.node.terminate()
         os.rename(kept, table)
         self.node.start().wait_ready()
-        self.copy("backup", "backup")
+        self.assertIn("GAP", self.copy("backup", "backup", exit_code=1))  # no log tells how the table came back
         self.assertIn(f"{KEYS} keys", self.tool("restore", "backup", "--to", "all.rdb"))
 
     def test_a_flush_of_a_cluster_reports_the_keys_of_a_missing_table(self):
