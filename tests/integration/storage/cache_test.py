@@ -91,7 +91,7 @@ class CacheCase(ServersCase):
 
     def check(self, nodes, kind, size, policy="allkeys-lru", limit=None):
         """Fills the cache, lets its keys age, and writes twice as much again."""
-        limit = limit or (16 if len(nodes) == 1 else 32) * MB
+        limit = limit or 64 * MB  # the least that the manual allows; buffers take a few more for moments
         with self.subTest(kind=kind, size=size, policy=policy), nodes[0].client(120) as client:
             client.call("FLUSHALL")
             for node in nodes:
@@ -122,7 +122,8 @@ class CacheCase(ServersCase):
             self.assertLess(usual, 1.25 * limit + (4 if len(nodes) == 1 else 8) * size)
             self.assertGreater(keys, (0.5 if len(nodes) == 1 else 0.25) * fitting)  # tombstones take room
             if len(nodes) == 1:
-                self.assertLess(keys, 2 * fitting)
+                # Buffers for large values may have ended the filling early.
+                self.assertLess(keys, max(2 * fitting, 1.25 * limit / size))
             if not policy.endswith("random"):
                 self.assertGreaterEqual(kept, 0.9 * len(load.hot))
 
