@@ -29,6 +29,7 @@ void add_stream_in_pieces(ChangeDraft& draft, DbId db, std::string_view key, std
             ReplyTree command;
             commands.remove_prefix(parse_reply(commands, command));
             std::vector<std::string_view> words;
+            words.reserve(command.items.size() + 1);
             for (const ReplyTree& word : command.items) words.emplace_back(word.text);
             words.insert(words.begin() + 1, key);
             draft.add(db, words);
