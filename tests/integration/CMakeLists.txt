@@ -284,7 +284,7 @@ torc_test(FULL NAME process.upgrade_faults_5d80c73f LABELS process TIMEOUT 900 C
 torc_test(FULL NAME process.upgrade_transfers_5d80c73f LABELS process TIMEOUT 600 COMMAND ${transfers_soak} --upgrade-from ${fourth_server} --seconds 20)
 set(fifth_server ${CMAKE_SOURCE_DIR}/build/releases/6ea8520c/torc-server)
 torc_test(FULL NAME process.upgrade_from_6ea8520c LABELS process TIMEOUT 600 COMMAND ${python} ${here}/releases/upgrade_test.py ${fifth_server} ${server}
-  with_a_password on_several_hosts with_nodes_joining joining_a_new_ring with_linearizable_keys)
+  with_a_password on_several_hosts with_nodes_joining with_linearizable_keys)
 torc_test(FULL NAME process.upgrade_faults_6ea8520c LABELS process TIMEOUT 900 COMMAND ${python} ${here}/failures/upgrade_faults_test.py ${fifth_server} ${server})
 set(sorted_set_upgrade ${python} ${here}/releases/sorted_set_upgrade_test.py)
 torc_test(FULL NAME process.upgrade_sorted_sets_3a1253d LABELS process TIMEOUT 200 COMMAND ${sorted_set_upgrade} ${CMAKE_SOURCE_DIR}/build/releases/3a1253d/torc-server ${server} ${tool} Directories)

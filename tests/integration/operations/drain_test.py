@@ -46,6 +46,7 @@ class Drain(unittest.TestCase):
         self.addCleanup(outcome, forced)
         self.addCleanup(forced.kill)  # its hints may wait for the dead node
         wait_for("the node has left", lambda: len(stays.ring()["members"]) == 2)
+        wait_for("the suspect counts as down", lambda: any(member["state"] == b"down" for member in stays.members()))
         stays.call("TORC.RING", "FORCE-REMOVE", dead.name_in_cluster)
         self.assertEqual(wait_for("a read succeeds", lambda: stays.call("GET", "k"), ignoring=(ErrorReply,)), b"v")
 
