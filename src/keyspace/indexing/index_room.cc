@@ -73,14 +73,16 @@ uint64_t IndexRoom::max_document_bytes() const {
 }
 
 std::shared_ptr<KeptIndex> IndexRoom::index_to_stop(bool has_eviction_failed) const {
-    const bool exceeds_share = left_of_share() < 0 && (!evicts_ || is_building_);
+    // In a cache a build runs ahead of the evictions for it, until it pauses.
+    const bool exceeds_share =
+        evicts_ ? is_building_ && left_of_share() < -limit_bytes_ / 4 : left_of_share() < 0;
     if (!exceeds_share && !(has_eviction_failed && needs_eviction())) return nullptr;
     return std::ranges::max(set_.indexes(), {}, [this](const std::shared_ptr<KeptIndex>& kept) {
         return std::tuple(set_.is_successor(*kept), kept->is_being_built(), kept->figures().bytes);
     });
 }
 
-KeptIndex::Stop IndexRoom::stop_of(const KeptIndex& index, uint64_t wanted_bytes) const {
+KeptIndex::Stop IndexRoom::stop_of(const KeptIndex& index, uint64_t wanted_bytes, uint64_t live_keys) const {
     constexpr double kMaxShare = 0.99;  // clients take 1 for a whole index
     auto own_bytes = static_cast<int64_t>(index.figures().used_bytes());
     // The size of a whole index is known, so it needn't wait for the eighth that may_fit_now() adds.
@@ -92,12 +94,12 @@ KeptIndex::Stop IndexRoom::stop_of(const KeptIndex& index, uint64_t wanted_bytes
             limit_bytes_ >> 20),
         .indexed_share = std::min(index.indexed_share(), kMaxShare),
         .room_bytes = own_bytes + std::max(room_for_build(), static_cast<int64_t>(wanted_bytes)),
-        .keys = keys()};
+        .keys = live_keys};
 }
 
 /// Each attempt that fails raises the bar for the next, so there are few.
-bool IndexRoom::may_fit_now(const KeptIndex::Stop& stop) const {
-    return 4 * keys() < 3 * stop.keys ||
+bool IndexRoom::may_fit_now(const KeptIndex::Stop& stop, uint64_t live_keys) const {
+    return 4 * live_keys < 3 * stop.keys ||
            room_for_build() > stop.room_bytes + std::max(stop.room_bytes / 8, limit_bytes_ / 64);
 }
 

@@ -36,10 +36,10 @@ class IndexRoom {
 
     /// Returns the index that has to stop, or null. Builds go first, and of those the largest.
     std::shared_ptr<KeptIndex> index_to_stop(bool has_eviction_failed) const;
-    /// `wanted_bytes` is what the index was about to add.
-    KeptIndex::Stop stop_of(const KeptIndex& index, uint64_t wanted_bytes) const;
+    /// `wanted_bytes` is what the index was about to add, and `live_keys` those of its database.
+    KeptIndex::Stop stop_of(const KeptIndex& index, uint64_t wanted_bytes, uint64_t live_keys) const;
     /// True if a stopped index has clearly more room than it had, or clearly fewer keys.
-    bool may_fit_now(const KeptIndex::Stop& stop) const;
+    bool may_fit_now(const KeptIndex::Stop& stop, uint64_t live_keys) const;
     /// True if a new build of the index would free much memory, and fits beside it.
     bool should_shrink(const KeptIndex& index) const;
 

@@ -102,8 +102,8 @@ void Indexer::stop(const KeptIndex& index, uint64_t wanted_bytes) {
         "A search index is stopped at {} MB for lack of memory, and its queries fail. INFO search names "
         "it. Raise the memory limit, or drop an index",
         index.figures().bytes >> 20);
-    publish_in_place_of(index, std::make_shared<KeptIndex>(index.shared_definition,
-                                                           room_of(*set_).stop_of(index, wanted_bytes)));
+    KeptIndex::Stop why = room_of(*set_).stop_of(index, wanted_bytes, node_.count_keys(set_->place().db));
+    publish_in_place_of(index, std::make_shared<KeptIndex>(index.shared_definition, std::move(why)));
 }
 
 /// The shards hold the earlier set until their next round, which for FT.ALTER ends with the new build.
@@ -144,7 +144,7 @@ void Indexer::renew_indexes() {
         return std::make_shared<KeptIndex>(of.shared_definition, generation_ + 1, context_.store);
     };
     for (const auto& kept : set->indexes()) {
-        if (kept->stop && room.may_fit_now(*kept->stop)) {
+        if (kept->stop && room.may_fit_now(*kept->stop, node_.count_keys(set->place().db))) {
             log_notice("A stopped search index may fit into memory now, and is built again");
             return publish_in_place_of(*kept, new_build(*kept));
         }

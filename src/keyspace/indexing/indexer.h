@@ -34,6 +34,8 @@ class Indexer final : public ChangeWatcher {
         std::function<MemoryLimit()> memory_limit;
         /// Has an I/O thread evict soon, and call note_failed_eviction() if nothing can go.
         std::function<void()> make_room;
+        /// Counts the keys in a Place's database. Unlike the store, it leaves a cluster's tombstones out.
+        std::function<uint64_t(DbId)> count_keys;
     };
 
     /// The store and the clock must outlive this.

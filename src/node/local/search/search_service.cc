@@ -42,6 +42,13 @@ MemoryLimit memory_limit_of(const NodeCore& node) {
     return {node.config.live.maxmemory_bytes.load(), node.evicts() && node.follow.epoch() == 0};
 }
 
+uint64_t count_live_keys(const NodeCore& node, DbId db) {
+    if (node.cluster == nullptr) return node.store->db_size(db);
+    int64_t keys = 0;
+    for (ShardId shard = 0; shard < kShards; ++shard) keys += node.cluster->cells[shard].by_db.keys(db);
+    return static_cast<uint64_t>(std::max<int64_t>(keys, 0));
+}
+
 /// A quarter above the automatic limit the machine's memory ends. Under maxmemory, `max-reply-size` is the
 /// bound.
 int64_t room_for_queries(const NodeCore& node) {
@@ -67,7 +74,8 @@ Indexer::Node SearchService::node_of_indexer() {
     return {.find_place = [this] { return place_of_keys(node_); },
             .repair = [this](const WalkedKey& key) { return ask_for_repair(node_, key); },
             .memory_limit = [this] { return memory_limit_of(node_); },
-            .make_room = [this] { ask_for_room(); }};
+            .make_room = [this] { ask_for_room(); },
+            .count_keys = [this](DbId db) { return count_live_keys(node_, db); }};
 }
 
 /// A single server has no other nodes to get the definitions from.
