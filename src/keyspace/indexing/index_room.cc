@@ -65,7 +65,13 @@ bool IndexRoom::is_full() const {
 int64_t IndexRoom::max_backlog_keys() const {
     constexpr int64_t kMinKeys = 8;
     const int64_t spare = evicts_ ? limit_bytes_ / 64 : std::max<int64_t>(left_until_full(), 0) / 2;
-    return std::max((spare + limit_bytes_ / 64) / bytes_per_key_, kMinKeys);
+    // A few documents say little about the size of the next ones, so the backlog only grows with the indexes.
+    uint64_t trusted_keys = 256;
+    for (const auto& kept : set_.indexes())
+        trusted_keys = std::max<uint64_t>(trusted_keys, kept->figures().documents);
+    if (limit_bytes_ == index_room_cc::kNoLimitBytes) trusted_keys = INT64_MAX;
+    return std::clamp((spare + limit_bytes_ / 64) / bytes_per_key_, kMinKeys,
+                      static_cast<int64_t>(trusted_keys));
 }
 
 uint64_t IndexRoom::max_document_bytes() const {

@@ -76,7 +76,10 @@ void Indexer::publish(IndexSet::Place place, IndexSet::Indexes indexes) {
     for (unsigned byte = 0; byte < first_bytes_.size(); ++byte)
         first_bytes_[byte].store(set->may_begin_with(static_cast<char>(byte)));
     has_indexes_.store(!set->indexes().empty());
-    is_full_.store(room_of(*set).is_full());
+    const IndexRoom room = room_of(*set);
+    is_full_.store(room.is_full());
+    // Writers may come before the first step of indexing.
+    max_backlog_keys_.store(set->indexes().empty() ? INT64_MAX : room.max_backlog_keys());
     context_.store.set_change_watcher(set->indexes().empty() ? nullptr : this);
     generation_.store(set->generation());
     set_ = std::move(set);

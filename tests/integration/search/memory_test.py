@@ -128,6 +128,8 @@ class Memory(SearchCase):
         self.write(["HSET", f"doc:{number}", "v", struct.pack("<2f", number, 0)] for number in range(600))
         self.expect_count(600)
         whole = index_bytes(self.nodes[0])
+        # A node that gets the deletions first would stay below the size at which an index shrinks.
+        wait_for("all nodes have them", lambda: all(index_bytes(node) > 0.9 * whole for node in self.nodes))
         self.write(["DEL", f"doc:{number}"] for number in range(550))
         nearest = ["FT.SEARCH", "index", "*=>[KNN 1 @v $v]", "PARAMS", 2, "v", bytes(8), "NOCONTENT", "DIALECT", 2]
 
