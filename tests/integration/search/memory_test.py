@@ -102,7 +102,7 @@ class Memory(SearchCase):
         self.restart(self.nodes[0])
         self.client = self.connect(self.nodes[0])
         self.expect_count(stored)
-        self.write(["DEL", f"doc:{number}"] for number in range(200))
+        self.write(["DEL", f"doc:{number}"] for number in range(100, 1800))  # a ring overshoots by its forwards
         wait_for("there is room again", lambda: self.client.call(*document(0)), ignoring=(ErrorReply,))
 
     def test_one_document_cannot_exhaust_memory(self):
