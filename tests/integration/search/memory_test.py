@@ -102,7 +102,7 @@ class Memory(SearchCase):
         self.restart(self.nodes[0])
         self.client = self.connect(self.nodes[0])
         self.expect_count(stored)
-        self.write(["DEL", f"doc:{number}"] for number in range(100, 1800))  # a ring overshoots by its forwards
+        self.write(["DEL", f"doc:{number}"] for number in range(1700))  # a ring overshoots by its forwards
         wait_for("there is room again", lambda: self.client.call(*document(0)), ignoring=(ErrorReply,))
 
     def test_one_document_cannot_exhaust_memory(self):
@@ -128,14 +128,13 @@ class Memory(SearchCase):
         self.write(["HSET", f"doc:{number}", "v", struct.pack("<2f", number, 0)] for number in range(600))
         self.expect_count(600)
         whole = index_bytes(self.nodes[0])
-        # A node that gets the deletions first would stay below the size at which an index shrinks.
-        wait_for("all nodes have them", lambda: all(index_bytes(node) > 0.9 * whole for node in self.nodes))
         self.write(["DEL", f"doc:{number}"] for number in range(550))
         nearest = ["FT.SEARCH", "index", "*=>[KNN 1 @v $v]", "PARAMS", 2, "v", bytes(8), "NOCONTENT", "DIALECT", 2]
 
         def has_shrunk():
             self.assertEqual(self.client.call(*nearest), [1, b"doc:550"])
-            return all(index_bytes(node) < whole / 4 for node in self.nodes)
+            # It may be built anew halfway through the deletions, and not again for less than 1 MB.
+            return all(index_bytes(node) < whole / 4 + MB < whole for node in self.nodes)
         wait_for("the index has shrunk", has_shrunk, pause=0.01)
         self.client.call("FT.DROPINDEX", "index")
         self.write(["HSET", f"doc:{number}", "v", struct.pack("<2f", number, 0)] for number in range(4000))
